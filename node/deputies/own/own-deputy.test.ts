@@ -44,7 +44,11 @@ function setUp(t: ExecutionContext) {
   const node = {
     machines: { list: async () => machines },
     peerServices: { open },
-    mandates: { issue: () => ({ key: 'key' }), revoke: async () => void world.log.push('revoke') }
+    mandates: {
+      issue: () => ({ key: 'key' }),
+      revoke: async () => void world.log.push('revoke'),
+      onChange: () => () => {}
+    }
   } as unknown as SwarmNode
   const restart = (): OwnDeputy => {
     const deputy = new OwnDeputy({ node, dataDir, now: () => world.now })
@@ -132,11 +136,12 @@ test('lost work is listed until the user confirms it, and the deletion is rememb
   t.like(await deputy.view(), { lost: undefined, deletedAt: 7 })
 })
 
-test('a former host is told within seconds of its return', async (t) => {
-  const { world, deputy } = setUp(t)
+test('a former host is told within seconds of its return, also after a restart', async (t) => {
+  const { world, deputy, restart } = setUp(t)
   await deputy.use('tower')
   world.isOnline = false
   await deputy.remove()
+  restart().start()
   world.isOnline = true
   t.true(await until(() => !world.exists, 60_000))
 })

@@ -7,6 +7,7 @@ import { readState, writeState } from '../../core/state/state-files.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { Outbox } from '../../jobs/outbox.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import type { HostRequest, HostResponse } from '../wire.ts'
 import { askHost, type HostReply } from './host-request.ts'
@@ -18,8 +19,6 @@ import { expiryWarnings, lossWarning, lostWork } from './warnings.ts'
 const SYNC_INTERVAL_MS = 5 * MINUTE_MS
 /** A new ban should reach the deputy soon after its host is back. */
 const RETRY_MS = 15_000
-/** A removed deputy runs its jobs until its host hears of the removal. */
-const REMOVAL_RETRY_MS = 5000
 const REQUEST_TIMEOUT_MS = 20_000
 /** Includes the start of the deputy's node on a busy host. */
 const SESSION_TIMEOUT_MS = 90_000
@@ -49,12 +48,13 @@ export class OwnDeputy {
   readonly #file: string
   readonly #now: () => number
   readonly #closing = new AbortController()
+  readonly #removals = new Outbox(() =>
+    this.#saved.untold.map((peer) => ({ id: peer, send: async () => await this.#tellFormerHost(peer) }))
+  )
   #saved: Saved
   #status: Pick<DeputyView, 'state' | 'why'> = { state: 'silent', why: 'has not responded yet' }
   #syncing: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
-  #removalTimer: NodeJS.Timeout | undefined
-  #telling: Promise<unknown> | undefined
 
   constructor({ node, dataDir, now = Date.now }: OwnDeputyOptions) {
     this.#node = node
@@ -68,13 +68,14 @@ export class OwnDeputy {
     this.#closing.signal.addEventListener('abort', unsubscribe)
     // The node may have stopped in the middle of `use` or `remove`.
     if (this.#saved.deputy === undefined) void this.#node.mandates.revoke().catch(() => {})
+    this.#removals.start()
     void this.#sync()
   }
 
   close(): void {
     this.#closing.abort()
     clearTimeout(this.#timer)
-    clearTimeout(this.#removalTimer)
+    this.#removals.stop()
   }
 
   /**
@@ -113,8 +114,6 @@ export class OwnDeputy {
   /** Has the host create the deputy. The caller has obtained the user's consent. @throws DeputyError */
   async use(hostName: string): Promise<void> {
     const host = await findHost(this.#node, hostName)
-    // A late removal must not delete the new deputy.
-    await this.#telling
     const { deputy: earlier, untold } = this.#saved
     if (earlier !== undefined && earlier.host.peer !== host.peer)
       throw new DeputyError(
@@ -125,11 +124,13 @@ export class OwnDeputy {
     if (untold.includes(host.peer)) {
       await this.#ask(host, { type: 'remove' })
       this.#markTold(host.peer)
+      // A late removal must not delete the new deputy.
+      await this.#removals.idle()
     }
     const response = await this.#create(host)
     this.#save({
       deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined, lost: undefined },
-      untold: untold.filter((peer) => peer !== host.peer)
+      untold: this.#saved.untold.filter((peer) => peer !== host.peer)
     })
     this.#record(host, response)
     this.#schedule()
@@ -148,7 +149,6 @@ export class OwnDeputy {
       // Without a response, the host may have created the deputy.
       if (response === undefined) this.#save({ untold: [...new Set([...this.#saved.untold, host.peer])] })
       await mandates.revoke()
-      this.#scheduleRemovals()
       throw error
     }
   }
@@ -161,7 +161,7 @@ export class OwnDeputy {
     const { host } = this.#chosen()
     this.#save({ untold: [...this.#saved.untold, host.peer] })
     // The deputy needs its key to stop its jobs.
-    await this.#tellFormerHosts()
+    await this.#removals.flush()
     await this.#node.mandates.revoke()
     this.#schedule()
     return { host, isDeleted: !this.#saved.untold.includes(host.peer) }
@@ -227,40 +227,26 @@ export class OwnDeputy {
   /** Never rejects: the status says what went wrong. */
   async #sync(): Promise<void> {
     const { deputy } = this.#saved
-    this.#syncing ??= Promise.allSettled([
-      deputy && this.#askDeputy(deputy.host, 'sync'),
-      this.#tellFormerHosts()
-    ]).then(() => {
-      this.#syncing = undefined
-      this.#schedule()
-    })
+    if (deputy === undefined) return
+    this.#syncing ??= this.#askDeputy(deputy.host, 'sync')
+      .catch(() => {})
+      .then(() => {
+        this.#syncing = undefined
+        this.#schedule()
+      })
     await this.#syncing
   }
 
   #schedule(): void {
     clearTimeout(this.#timer)
-    this.#scheduleRemovals()
     if (this.#closing.signal.aborted || this.#saved.deputy === undefined) return
     const isSilent = this.#status.state === 'silent'
     this.#timer = setTimeout(() => void this.#sync(), isSilent ? RETRY_MS : SYNC_INTERVAL_MS).unref()
   }
 
-  #scheduleRemovals(): void {
-    clearTimeout(this.#removalTimer)
-    if (this.#closing.signal.aborted || this.#saved.untold.length === 0) return
-    const retry = (): void => {
-      this.#telling = this.#tellFormerHosts().then(() => this.#scheduleRemovals())
-    }
-    this.#removalTimer = setTimeout(retry, REMOVAL_RETRY_MS).unref()
-  }
-
-  async #tellFormerHosts(): Promise<void> {
-    const tell = async (peer: PeerId): Promise<void> => {
-      const { response } = await this.#ask({ peer, name: peer }, { type: 'remove' })
-      if (response.refusal?.code === 'failed') return
-      this.#markTold(peer)
-    }
-    await Promise.allSettled(this.#saved.untold.map(tell))
+  async #tellFormerHost(peer: PeerId): Promise<void> {
+    const { response } = await this.#ask({ peer, name: peer }, { type: 'remove' })
+    if (response.refusal?.code !== 'failed') this.#markTold(peer)
   }
 
   #markTold(host: PeerId): void {

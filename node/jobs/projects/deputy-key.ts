@@ -7,9 +7,10 @@ import { readState, writeState } from '../../core/state/state-files.ts'
 import { keyOfSeed } from '../../network/members/keys.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
+import { type Notice, Outbox } from '../outbox.ts'
 import type { Machine } from '../people/people.ts'
 import { MAX_MACHINES, signGrant } from './grant.ts'
-import { type Revocation, UNREACHABLE } from './request.ts'
+import type { Revocation } from './request.ts'
 
 /** The name under which releases without deputies list its jobs. */
 const PROJECT_NAME = 'deputy'
@@ -17,8 +18,6 @@ const PROJECT_NAME = 'deputy'
 const UNLIMITED_MS = 1e15
 /** A key's length is limited. The mandate has the addresses of the other machines. */
 const MAX_BOOTSTRAP_NODES = 16
-/** A machine that was offline is told at the latest this long after it can be reached again. */
-const REDIAL_MS = 60_000
 
 interface Saved {
   /** `tickets` has the key's ticket for each managed network. */
@@ -35,7 +34,6 @@ export interface DeputyKeyOptions {
   secret?: Uint8Array | undefined
   managed: Pick<Tickets, 'id' | 'issueTicket' | 'revokeTickets'>
   sign: Sign
-  monoMs: () => number
   /** The machines that may run jobs for this user, and so for her deputy. */
   providers: () => PeerId[]
   /** @returns the reason for a refusal or failure */
@@ -43,9 +41,9 @@ export interface DeputyKeyOptions {
 }
 
 export class DeputyKey {
+  /** The revocations that some machines have not accepted yet. */
+  readonly outbox = new Outbox(() => this.#revocations())
   readonly #options: DeputyKeyOptions
-  /** When each revocation may next be sent to each machine. */
-  readonly #retryAt = new Map<string, number>()
   #saved: Saved
 
   constructor(options: DeputyKeyOptions) {
@@ -79,28 +77,24 @@ export class DeputyKey {
     const id = idOf(key.seed)
     if (Object.keys(key.tickets).length > 0) this.#options.managed.revokeTickets(id)
     this.#save({ revoked: [...revoked, { id, told: [] }] })
-    await this.sendRevocations()
+    await this.outbox.flush()
   }
 
   /** Also tells later friends and members, since they too would accept the key. */
-  async sendRevocations(): Promise<void> {
+  #revocations(): Notice[] {
     const { revoked } = this.#saved
-    if (revoked.length === 0) return
+    if (revoked.length === 0) return []
     const providers = [...new Set(this.#options.providers())]
-    const sends = revoked.flatMap(({ id, told }) =>
-      providers.filter((peer) => !told.includes(peer)).map(async (peer) => await this.#tell(peer, id))
+    return revoked.flatMap(({ id, told }) =>
+      providers
+        .filter((peer) => !told.includes(peer))
+        .map((peer) => ({ id: `${id} ${peer}`, send: async () => await this.#tell(peer, id) }))
     )
-    await Promise.all(sends)
   }
 
   async #tell(peer: PeerId, id: PeerId): Promise<void> {
-    const { monoMs, send } = this.#options
-    const attempt = `${id} ${peer}`
-    if (monoMs() < (this.#retryAt.get(attempt) ?? -Infinity)) return
-    this.#retryAt.set(attempt, monoMs() + REDIAL_MS)
-    const why = await send(peer, { withdraw: id, endsAt: END_OF_TIME })
-    // A machine that does not know this user may become her friend.
-    if (why !== undefined && why !== UNREACHABLE) this.#retryAt.set(attempt, monoMs() + 10 * REDIAL_MS)
+    const why = await this.#options.send(peer, { withdraw: id, endsAt: END_OF_TIME })
+    // A machine that does not know this user may become her friend, so a refusal is not final either.
     if (why !== undefined) return
     const revoked = this.#saved.revoked.map((each) => (each.id === id ? { id, told: [...each.told, peer] } : each))
     this.#save({ ...this.#saved, revoked })

@@ -55,14 +55,12 @@ export class NodeMandates implements Mandates {
 
   constructor(options: NodeMandatesOptions) {
     const { config, self, closedNetwork, adopted, projects, clock } = options
-    const monoMs = (): number => clock.monoMs()
     this.#options = options
     this.#key = new DeputyKey({
       ...options,
       file: join(config.dataDir, 'deputy-key.json'),
       network: config.network,
       secret: closedNetwork?.secret,
-      monoMs,
       providers: () => this.#providers(),
       send: async (peer, revocation) => await projects.sendRevocation({ peer, addrs: [] }, revocation)
     })
@@ -71,7 +69,7 @@ export class NodeMandates implements Mandates {
       adopted &&
       new DeputyPass({
         self,
-        monoMs,
+        monoMs: () => clock.monoMs(),
         send: async (peer, pass) => await sendRequest(options, { peer, addrs: [] }, pass)
       })
     if (adopted?.current !== undefined) this.#follow(adopted.current)
@@ -81,11 +79,13 @@ export class NodeMandates implements Mandates {
     const check = (): void => void this.#check().catch(() => {})
     this.#learnAddresses()
     check()
+    this.#key.outbox.start()
     this.#timer = setInterval(check, CHECK_INTERVAL_MS).unref()
   }
 
   stop(): void {
     clearInterval(this.#timer)
+    this.#key.outbox.stop()
   }
 
   issue(): Mandate {
@@ -128,7 +128,7 @@ export class NodeMandates implements Mandates {
 
   async #check(): Promise<void> {
     this.refresh()
-    await Promise.all([this.#key.sendRevocations(), this.#presentPass()])
+    await this.#presentPass()
   }
 
   /** The machines that may know this user. In an open network, those are her contacts and those that she has used. */

@@ -18,6 +18,7 @@ import type { Tickets } from '../../network/members/tickets.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
+import { type Notice, Outbox } from '../outbox.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import type { Machine, People } from '../people/people.ts'
 import { MAX_ADDRS, MAX_MACHINES, passOf, readGrant, signGrant, verifyPass } from './grant.ts'
@@ -67,6 +68,7 @@ export interface ProjectNodeOptions {
 export class ProjectNode {
   readonly #options: ProjectNodeOptions
   readonly #passResponses = new Map<PeerId, PassResponse>()
+  readonly #outbox = new Outbox(() => this.#revocations())
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: ProjectNodeOptions) {
@@ -96,6 +98,7 @@ export class ProjectNode {
   /** Presents this node's pass to all machines of its project, and starts the periodic check. */
   async start(): Promise<void> {
     await this.#presentPass()
+    this.#outbox.start()
     const { takeCheck } = this.#options
     if (takeCheck !== undefined) return takeCheck(async () => await this.#periodicCheck())
     this.#timer = setInterval(() => void this.#periodicCheck().catch(() => {}), CHECK_INTERVAL_MS).unref()
@@ -103,6 +106,7 @@ export class ProjectNode {
 
   stop(): void {
     clearInterval(this.#timer)
+    this.#outbox.stop()
   }
 
   /**
@@ -155,7 +159,7 @@ export class ProjectNode {
    */
   async remove(name: string): Promise<{ project: OwnProject; untold: PeerId[] }> {
     const project = this.#options.own.withdraw(name)
-    await this.#sendRevocations()
+    await this.#outbox.flush()
     this.#options.managed.revokeTickets(project.id)
     return { project, untold: this.#options.own.withdrawn.find(({ id }) => id === project.id)?.untold ?? [] }
   }
@@ -210,7 +214,7 @@ export class ProjectNode {
         unitMs: (clock.monoMs() - (row.startedMono ?? row.heldMono)) * row.grant.units.length
       }))
     this.#endGuestJobs(guests.overLimit(running))
-    await Promise.all([this.#sendRevocations(), this.#presentPass()])
+    await this.#presentPass()
   }
 
   /** Ends the jobs of deputies, and of those nodes whose only access here is through a project. */
@@ -238,16 +242,18 @@ export class ProjectNode {
     )
   }
 
-  async #sendRevocations(): Promise<void> {
+  #revocations(): Notice[] {
     const { own } = this.#options
-    for (const { id, endsAt, machines, untold = [] } of own.withdrawn)
-      await Promise.all(
-        machines
-          .filter(({ peer }) => untold.includes(peer))
-          .map(async (machine) => {
+    return own.withdrawn.flatMap(({ id, endsAt, machines, untold = [] }) =>
+      machines
+        .filter(({ peer }) => untold.includes(peer))
+        .map((machine) => ({
+          id: `${id} ${machine.peer}`,
+          send: async () => {
             const why = await this.sendRevocation(machine, { withdraw: id, endsAt })
             if (why === undefined) own.markNotified(id, machine.peer)
-          })
-      )
+          }
+        }))
+    )
   }
 }

@@ -7,14 +7,13 @@ import type { Machine } from '../people/people.ts'
 import { PassSchema } from './grant.ts'
 
 export const PROJECT_KEY = 'project'
-/** The interval of the periodic check, which enforces the projects' hours and retries pending messages. */
+/** The interval of the periodic check, which enforces the projects' hours and presents passes again. */
 export const CHECK_INTERVAL_MS = 10_000
 /**
  * How often the pass is presented again, so that a machine that restarted or was offline accepts the project's jobs
  * again.
  */
 const PASS_RENEWAL_MS = 5 * 60_000
-export const UNREACHABLE = 'a machine cannot be reached'
 
 /**
  * The message with which a project's owner revokes its key. `withdraw` is the project's ID. The connection
@@ -55,6 +54,6 @@ export async function sendRequest(
     const { why } = await askPeer(client, { peer, key: PROJECT_KEY, body, schema: ResponseSchema })
     return why?.slice(0, 200)
   } catch {
-    return UNREACHABLE
+    return 'a machine cannot be reached'
   }
 }
