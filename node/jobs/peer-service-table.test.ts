@@ -3,7 +3,7 @@ import test from 'ava'
 import * as z from 'zod'
 import { TransferError, TransferErrorCode } from '../files/transfer/errors.ts'
 import { type PeerServiceParts, routePeerRequests } from './peer-service-table.ts'
-import { askPeer } from './peer-services.ts'
+import { askPeer } from './peer-requests/request.ts'
 
 const CALLERS = ['owner', 'pool', 'member', 'friend', 'stranger']
 

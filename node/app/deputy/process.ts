@@ -17,7 +17,7 @@ import {
 import { diskUsage } from '../../deputies/disk-usage.ts'
 import type { DeputyReport } from '../../deputies/report.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { encodeJsonLine } from '../../jobs/one-line.ts'
+import { encodeJsonLine } from '../../jobs/peer-requests/one-line.ts'
 import type { Mandate } from '../../jobs/projects/mandate.ts'
 import type { Invocation } from '../command/command.ts'
 import { waitForProviders } from '../connection/background.ts'

@@ -2,7 +2,7 @@
 import { addAbortListener } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
 import type { Duplex } from 'node:stream'
-import { encodeJsonLine, readOneLine } from '../../jobs/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
 import { CONNECTION_WINDOW_BYTES, CONTROL_OPTIONS, ControlPath, TARGET_HEADER } from '../control.ts'
 import { MAX_LINE_CHARS } from '../wire.ts'
 import type { Gateway } from './gateway.ts'

@@ -9,7 +9,7 @@ import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
 import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { encodeJsonLine, readOneLine } from '../../jobs/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
 import { namesIn } from '../../machine/privileged/host/read.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import {

@@ -1,7 +1,8 @@
 /** Sends one request to the host of a deputy. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { askPeer, type PeerServices } from '../../jobs/peer-services.ts'
+import { askPeer } from '../../jobs/peer-requests/request.ts'
+import type { PeerServices } from '../../jobs/peer-services.ts'
 import { type HostRequest, type HostResponse, MAX_LINE_CHARS, ResponseSchema, SERVICE_KEY } from '../wire.ts'
 
 export interface HostReply {

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { type SentReport, SentReportSchema } from '../machine-schema.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 import { REPORT_KEY } from './reporter.ts'
 
 const TIMEOUT_MS = 8_000

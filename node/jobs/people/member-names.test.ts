@@ -1,7 +1,7 @@
 import { duplexPair } from 'node:stream'
 import test from 'ava'
 import type { Section } from '../../core/store/database.ts'
-import { respondTo } from '../peer-services.ts'
+import { respondTo } from '../peer-requests/request.ts'
 import { MemberNames, type MemberNamesOptions } from './member-names.ts'
 
 const JOB = { requester: 'anna', job: 'j-1' }

@@ -11,7 +11,7 @@ import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 import { MAX_NAME_CHARS } from './people.ts'
 
 export const MEMBER_NAME_KEY = 'member-name'

@@ -4,7 +4,7 @@ import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { gangOf, type Job, memberOf } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 
 export const NEEDED_KEY = 'pool-needed'
 /** Time for the remaining members to start fetching the checkpoints of a member that was lost or replaced. */

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
 import { SETTINGS } from '../../../protocol/provider/_fixtures.ts'
 import type { RoleNode } from '../running/pool-role.ts'
-import { respondTo } from '../peer-services.ts'
+import { respondTo } from '../peer-requests/request.ts'
 import type { Report } from './messages.ts'
 import { PoolProvider, type PoolProviderParts } from './pool-provider.ts'
 

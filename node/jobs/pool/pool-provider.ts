@@ -12,7 +12,7 @@ import { FULL_ISOLATION } from '../../machine/privileged/isolation.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { ProviderView } from '../node.ts'
 import type { NodeParts } from '../running/parts.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 import {
   MAX_LEASES,
   MAX_REASON_CHARS,

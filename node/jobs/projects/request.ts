@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 import type { Machine } from '../people/people.ts'
 import { PassSchema } from './grant.ts'
 

@@ -15,7 +15,7 @@ import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { qualifyingData } from '../attestation/evidence/quote.ts'
 import { takeQuote } from '../attestation/evidence/tpm.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 import {
   type CheckInResponse,
   CheckInResponseSchema,

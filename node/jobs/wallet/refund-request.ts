@@ -7,7 +7,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Channel } from '../../../protocol/payment/channel.ts'
 import { all } from '../../core/schema.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { askPeer } from '../peer-services.ts'
+import { askPeer } from '../peer-requests/request.ts'
 
 export const REFUND_KEY = 'channel-refund'
 
