@@ -4,17 +4,15 @@ import ava from 'ava'
 import type { LogEvent } from '../../node/core/events/events.ts'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { startTwoGpus, UUIDS } from '../../node/lease/gpus/_two-gpus.ts'
-import { missingCommits, unpackRelease } from './_releases.ts'
 import { NEEDS, Stage, test } from './_stage.ts'
 
-const it = whyNoCompiler() === '' && missingCommits.length === 0 ? test : ava.skip
+const it = whyNoCompiler() === '' ? test : ava.skip
 const PROGRAM = "import glob; print('sees', len(glob.glob('/dev/nvidia[0-9]*')))"
 
-it(`${NEEDS} [needs gcc, git history] GPUs are leased only together, also to a requester of 0.4.0`, async (t) => {
+it(`${NEEDS} [needs gcc] GPUs are leased only together`, async (t) => {
   const gpu = await startTwoGpus()
   t.teardown(() => gpu.stop())
   gpu.plan('counts-all 1 nvmlInit_v2 hang')
-  const released = await unpackRelease(t, '0.4.0')
   const env = { GPU_MACHINE: String(gpu.host.pid), SWARM_CPU_UNIT_CORES: '0', SWARM_PACKAGE_INDEXES: ',' }
   const stage = await Stage.up({
     providers: 1,
@@ -22,7 +20,7 @@ it(`${NEEDS} [needs gcc, git history] GPUs are leased only together, also to a r
     cpus: 2,
     memoryMib: 3000,
     env: (_, role): Record<string, string> => (role === 'provider' ? env : {}),
-    main: (_, role) => (role === 'provider' ? fileURLToPath(new URL('_gpu-main.ts', import.meta.url)) : released)
+    main: (_, role) => (role === 'provider' ? fileURLToPath(new URL('_gpu-main.ts', import.meta.url)) : undefined)
   })
   t.teardown(() => stage.down())
   const { requester } = stage

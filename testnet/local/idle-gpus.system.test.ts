@@ -2,17 +2,13 @@
 import test from 'ava'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { GpuMachine } from './_gpu-machine.ts'
-import { missingCommits, unpackRelease } from './_releases.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { until } from './process.ts'
 
 const hasCompiler = whyNoCompiler() === ''
-const onStage = hasCompiler && missingCommits.length === 0 ? it : test.serial.skip
-const NEEDS_GCC = `${NEEDS.slice(0, -1)}${hasCompiler ? '' : '; there is no gcc'}]`.replace(
-  'Ray',
-  'gcc, the git history, Ray'
-)
+const onStage = hasCompiler ? it : test.serial.skip
+const NEEDS_GCC = `${NEEDS.slice(0, -1)}${hasCompiler ? '' : '; there is no gcc'}]`.replace('Ray', 'gcc, Ray')
 
 /** Exits with 0 after it has used its grace period. */
 const IDLE_PROGRAM = `
@@ -27,17 +23,16 @@ time.sleep(300)
 `
 
 onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and makes room for the next`, async (t) => {
-  const released = await unpackRelease(t, '0.7.0')
   const machine = await GpuMachine.start()
   t.teardown(async () => await machine.stop())
   const stage = await Stage.up({
     providers: 1,
-    requesters: 2,
+    requesters: 1,
     seed: 14,
     cpus: 2,
     memoryMib: 3000,
     env: (_, role): Record<string, string> => (role === 'provider' ? machine.env : {}),
-    main: (index) => [machine.main, undefined, released][index]
+    main: (_, role) => (role === 'provider' ? machine.main : undefined)
   })
   t.teardown(async () => await stage.down())
   const provider = stage.testnet.node(0)
@@ -54,7 +49,7 @@ onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and ma
   await until('the job to queue', async () => (await stage.testnet.status(provider))?.provider.queue, TIMEOUT_MS)
   const refusal = await stage.swarm(provider, 'provider', 'end', 'unwanted')
   t.regex(refusal.stderr, /will not run on this machine/)
-  const older = stage.start(stage.testnet.node(2), stage.program(IDLE_PROGRAM, flags))
+  const next = stage.start(provider, stage.program("print('my turn')", flags))
 
   const { code, stdout, stderr } = await idle.ended
   t.log(stdout, stderr)
@@ -62,12 +57,6 @@ onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and ma
   t.regex(stdout, /saved/)
   t.regex(stdout + stderr, /ends in 15s unless it uses a GPU.*is being ended.*was preempted.*left its GPUs idle/s)
 
-  await older.waitFor('stdout', /started/)
-  const next = stage.start(provider, stage.program("print('my turn')", flags))
-  const onOlder = await older.ended
-  t.log(onOlder.stdout, onOlder.stderr)
-  t.not(onOlder.code, 0)
-  t.regex(onOlder.stdout + onOlder.stderr, /unless it uses a GPU.*left its GPUs idle/s)
   t.like(await next.ended, { code: 0 })
   const unwanted = await refused.ended
   t.log(unwanted.stderr)

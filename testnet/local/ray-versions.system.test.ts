@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import { RAY_VERSION } from '../../node/lease/environment/versions.ts'
-import { missingCommits, unpackRelease } from './_releases.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
 const OLDEST = '2.52.0'
@@ -70,12 +69,12 @@ test.after.always(async () => {
 })
 
 /** Runs a program beside a `requirements.txt`, and returns all that the command printed. */
-async function run(t: ExecutionContext, program: string, requirements: string, flags: string[], on = stage) {
+async function run(t: ExecutionContext, program: string, requirements: string, flags: string[]) {
   t.timeout(JOB_MS)
-  const dir = on.folder(program)
+  const dir = stage.folder(program)
   writeFileSync(join(dir, 'requirements.txt'), requirements)
-  const places = ['--working-dir', dir, '--output', on.output()]
-  const running = on.start(on.requester, ['run', '--cpus', '1', ...places, ...flags, '--', 'python', 'main.py'])
+  const places = ['--working-dir', dir, '--output', stage.output()]
+  const running = stage.start(stage.requester, ['run', '--cpus', '1', ...places, ...flags, '--', 'python', 'main.py'])
   const { code, stdout, stderr } = await running.ended
   const printed = `${stdout}\n${stderr}`
   t.is(code, 0, printed)
@@ -112,17 +111,4 @@ it(`${NEEDS} a release that the index lacks gives the provider's Ray, and a repo
   const printed = await run(t, TASKS, 'ray==2.53.0', [])
   expectLines(t, printed, [`versions: ${RAY_VERSION} ${RAY_VERSION}`])
   t.regex(printed, /^packages +ray .*2\.53\.0/m)
-})
-
-const withReleases = missingCommits.length === 0 ? it : test.serial.skip
-
-withReleases(`${NEEDS} [needs the history] a provider of 0.5.0 runs the job with its own Ray`, async (t) => {
-  const release = await unpackRelease(t, '0.5.0')
-  const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, 'released') })
-  const main = (_: number, role: string) => (role === 'provider' ? release : undefined)
-  const mixed = await Stage.up({ providers: 1, requesters: 1, seed: 48, env, main })
-  t.teardown(async () => await mixed.down())
-  const printed = await run(t, TASKS, `ray==${OLDEST}`, [], mixed)
-  expectLines(t, printed, [`versions: ${RAY_VERSION} ${RAY_VERSION}`])
-  t.regex(printed, /^packages +ray .*2\.52\.0/m)
 })

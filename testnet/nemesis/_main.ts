@@ -1,6 +1,5 @@
 /** Runs the trials of some seeds, and prints a line for each and the totals. */
-import { Command, InvalidArgumentError, Option } from 'commander'
-import { type Release, unpackRelease } from '../local/_releases.ts'
+import { Command, InvalidArgumentError } from 'commander'
 import { drawTrial } from './_plan.ts'
 import { runTrials } from './_rounds.ts'
 import { VERDICTS } from './_verdict.ts'
@@ -17,11 +16,9 @@ function list(seeds: number[]): void {
     console.log(`seed ${seed}: ${[name, setup, ...faults.map((fault) => fault.join(' '))].join(', ')}`)
 }
 
-async function run(seeds: number[], release: Release | undefined): Promise<void> {
-  await using resources = new AsyncDisposableStack()
-  const main = release && (await unpackRelease({ teardown: (remove) => resources.defer(remove) }, release))
+async function run(seeds: number[]): Promise<void> {
   const verdicts: string[] = []
-  for await (const { line, verdict, isExpected } of runTrials(seeds, main)) {
+  for await (const { line, verdict, isExpected } of runTrials(seeds)) {
     console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
     verdicts.push(verdict)
     if (!isExpected) process.exitCode = 1
@@ -31,9 +28,6 @@ async function run(seeds: number[], release: Release | undefined): Promise<void>
 
 await new Command('nemesis')
   .argument('<seeds...>', 'seeds and ranges, like 7 or 1-90', addSeeds)
-  .addOption(new Option('--release <version>', 'run all nodes as this release').choices(['0.7.0']))
   .option('--list', 'print the trials without running them')
-  .action((seeds: number[], options: { release?: Release; list?: true }) =>
-    options.list ? list(seeds) : run(seeds, options.release)
-  )
+  .action((seeds: number[], options: { list?: true }) => (options.list ? list(seeds) : run(seeds)))
   .parseAsync()

@@ -50,8 +50,7 @@ export class Network {
     this.providers = testnet.nodes.filter(({ role }) => role === 'provider')
   }
 
-  /** @param main the entry point of an earlier release */
-  static async up(setup: Setup, providers: number, main: string | undefined): Promise<Network> {
+  static async up(setup: Setup, providers: number): Promise<Network> {
     await using undo = new AsyncDisposableStack()
     // Other users may be unable to access TMPDIR.
     const dir = undo.adopt(mkdtempSync('/var/tmp/nemesis-'), (path) => rmSync(path, { recursive: true }))
@@ -63,7 +62,6 @@ export class Network {
       seed: 1,
       memoryMib: 6000,
       isTemporary: true,
-      main: () => main,
       env: (_, role) => ({ ...COMMON, ...(role === 'provider' && PROVIDER_SETTINGS[setup]) }),
       ...(isRootless && { sandbox: setup, prepare: (nodes) => dropRoot(dir, nodes.slice(0, providers)) })
     })
@@ -113,7 +111,7 @@ export class Network {
   }
 
   async swarm(node: NodePlan, ...args: string[]): Promise<{ code: number; text: string }> {
-    const [file = '', ...rest] = inNamespace(node.namespace, node.launcher ?? [process.execPath, node.main ?? cliMain])
+    const [file = '', ...rest] = inNamespace(node.namespace, node.launcher ?? [process.execPath, cliMain])
     const { exitCode, all } = await execa(file, [...rest, ...args], {
       cwd: this.#dir,
       env: testnetEnvironment(node.env),
@@ -200,8 +198,7 @@ async function dropRoot(dir: string, providers: NodePlan[]): Promise<void> {
   const env = ['env', '-C', home, ...unset, `HOME=${home}`, 'PATH=/usr/bin:/usr/sbin:/bin']
   for (const node of providers) {
     mkdirSync(node.dataDir, { recursive: true, mode: 0o700 })
-    const swarm = node.main ? [join(code, 'node_modules/.bin/node'), node.main] : [join(code, 'scripts/swarm')]
-    node.launcher = [...mount, ...user, ...env, ...swarm]
+    node.launcher = [...mount, ...user, ...env, join(code, 'scripts/swarm')]
   }
   await execa('chown', ['-hR', `${UID}:${UID}`, home, ...providers.map(({ dataDir }) => dataDir)])
 }

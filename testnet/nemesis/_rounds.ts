@@ -8,8 +8,7 @@ import { drawTrial, type Trial } from './_plan.ts'
 /** Longer than the ten seconds after which a silent peer counts as lost. */
 const REQUESTER_AWAY_MS = 12_000
 
-/** @param main the entry point of an earlier release */
-export async function* runTrials(seeds: number[], main?: string): AsyncGenerator<Outcome> {
+export async function* runTrials(seeds: number[]): AsyncGenerator<Outcome> {
   const trials = seeds.map(drawTrial)
   for (const file of new Set(trials.flatMap(({ program }) => program.requirements ?? []))) await buildEnvironment(file)
   for (const [setup, alike] of Map.groupBy(trials, (trial) => trial.setup)) {
@@ -17,7 +16,7 @@ export async function* runTrials(seeds: number[], main?: string): AsyncGenerator
     let network: Network | undefined
     try {
       for (const round of Map.groupBy(alike, (trial) => trial.round).values()) {
-        network ??= await Network.up(setup, providers, main)
+        network ??= await Network.up(setup, providers)
         const outcomes = await runRound(network, round)
         yield* outcomes
         if (outcomes.every(({ verdict }) => verdict !== 'stuck')) continue

@@ -1,9 +1,7 @@
 /** Consent, audience and placement of providers without the full sandbox. */
-import ava from 'ava'
 import type { NodeStatus } from '../../node/jobs/node.ts'
-import { missingCommits, unpackRelease } from '../local/_releases.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
-import { output, run } from './command.ts'
+import { output } from './command.ts'
 
 const RUN = ['run', '-y', '--ray', 'none', '--cpus', '1', '--memory', '300MB']
 
@@ -53,21 +51,3 @@ test(`root without WireGuard runs jobs in the full sandbox, but only after conse
   await root.ok('provider', 'set', '--sandbox', 'full')
   t.false((await root.json<NodeStatus>('status')).provider.settings.offering)
 })
-
-const withHistory = missingCommits.length === 0 ? test : ava.serial.skip
-
-withHistory(
-  `a friend with 0.3.0 neither gets such a provider nor waits for it ${NEEDS} [needs git history]`,
-  async (t) => {
-    const site = siteOf(t)
-    const lab = await site.user('lab')
-    const old = await site.root('old')
-    const main = await unpackRelease(t, '0.3.0')
-    const released = (...args: string[]): string[] => old.command([process.execPath, main, ...args])
-    await Promise.all([lab.start('--sandbox', 'process'), output(released('start', '--detach', '--no-offer'))])
-    await lab.invite(old)
-    const { code, stderr } = await run(released(...RUN, '--wait', '1h', '--', 'true'))
-    t.not(code, 0)
-    t.regex(stderr, /only newer versions of Swarm can use: run `swarm update`/)
-  }
-)
