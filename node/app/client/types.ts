@@ -152,10 +152,7 @@ export interface TrialJob
     | 'result'
     | 'output'
     | 'notify'
-  > {
-  /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
-  by?: string | undefined
-}
+  > {}
 
 /** The program and requirements of a service's replica. */
 export interface ReplicaJob
@@ -177,10 +174,7 @@ export interface ReplicaJob
     | 'result'
     | 'output'
     | 'notify'
-  > {
-  /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
-  by?: string | undefined
-}
+  > {}
 
 /** The requirements of a job, in the form that the node accepts. */
 export interface JobNeeds {
@@ -742,7 +736,7 @@ export interface JobState {
   /** what the program did that can make its result wrong, even with exit code 0 */
   hazards?:
     | Array<{
-        /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes */
+        /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added */
         code: string
         path?: string | undefined
         warning: string
@@ -762,7 +756,7 @@ export interface JobState {
         notes: Array<string>
       }
     | undefined
-  /** resources per provider, with `gpus` as in `--gpus`; 0 means any; absent in jobs of older versions */
+  /** resources per provider, with `gpus` as in `--gpus`; 0 means any; absent if they were not recorded */
   requested?:
     | {
         gpus?: string | undefined
@@ -788,7 +782,7 @@ export interface JobState {
           chain?: string | undefined
         }
       | undefined
-    /** whose machine it was when chosen; absent in jobs of older versions */
+    /** whose machine it was when chosen; absent if that was not recorded */
     relation?: 'mine' | 'friend' | 'stranger' | undefined
     /** true in a private network, where `stranger` means another member */
     isNetworkMember?: boolean | undefined
@@ -996,7 +990,7 @@ export interface JobState {
               problem?: string | undefined
             }>
           | undefined
-        /** the queue in which the job stands best, as its provider reports it; absent up to version 0.5.0 */
+        /** the queue in which the job stands best, as its provider reports it */
         queue?:
           | {
               peer: string
@@ -1154,7 +1148,6 @@ export interface JobTimeline {
         | undefined
     }>
   }>
-  /** absent in version 0.1.0 */
   network?:
     | {
         /** each leads from `peer` to `pair.peer` */
@@ -4109,7 +4102,7 @@ export interface Operations {
       /** what the program did that can make its result wrong, even with exit code 0 */
       hazards?:
         | Array<{
-            /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes */
+            /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added */
             code: string
             path?: string | undefined
             warning: string

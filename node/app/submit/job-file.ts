@@ -99,14 +99,6 @@ export function jobParts(
   }
 }
 
-export type Warn = (warning: string) => void
-
-/** Warns about each job field that has no effect in a study or service file. */
-export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void {
-  for (const [name, { ignored }] of ALL_FIELDS)
-    if (ignored !== undefined && flags[name] !== undefined) warn?.(`${label(name)} ${ignored}`)
-}
-
 /** Fields that are read directly instead of being converted to flags. */
 const NON_FLAG_FIELDS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
 

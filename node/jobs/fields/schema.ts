@@ -79,11 +79,9 @@ export function fileShape<Fields extends Readonly<Record<string, DescribedField 
 export function jobSchema(
   fileKind?: 'study' | 'service'
 ): z.ZodObject<ReturnType<typeof fileShape<typeof JOB_FIELDS>>> {
-  const fields = Object.entries<Field>(JOB_FIELDS).flatMap(([name, field]): Array<[string, Field]> => {
-    if (field.isFlagOnly) return []
-    if (fileKind === undefined) return [[name, field]]
-    return field.not?.includes(fileKind) ? [] : [[name, { ...field, meaning: field.ignored ?? field.meaning }]]
-  })
+  const fields = Object.entries<Field>(JOB_FIELDS).filter(
+    ([, field]) => !field.isFlagOnly && (fileKind === undefined || !field.not?.includes(fileKind))
+  )
   return z.strictObject(fileShape(Object.fromEntries(fields)), { error: 'a map of fields' }) as never
 }
 

@@ -41,11 +41,6 @@ interface FieldOptions {
   unset?: string | number | boolean
   /** The workloads that lack this field, because they set it themselves or have no use for it. */
   not?: ReadonlyArray<'study' | 'service' | 'notebook'>
-  /**
-   * Set if study and service files accept the field but ignore it, for compatibility with an earlier release. The value
-   * is the field's description there: it says so, and what to do instead.
-   */
-  ignored?: string
   /** Set if it sends more of this machine, which neither a project's file nor an agent may ask for. */
   isFlagOnly?: true
   /** The manual page with details. */
@@ -354,7 +349,7 @@ export const JOB_FIELDS = {
   by: field(kinds.pointInTime(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {
     topic: 'selection',
     to: 'job.doneBy',
-    ignored: 'has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap'
+    not: ['study', 'service']
   }),
   family: field(
     text(FAMILY_PATTERN, '1 to 64 characters without spaces', 'NAME'),

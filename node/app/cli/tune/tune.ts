@@ -42,8 +42,8 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const { draft, settle } = await offerShell(invocation, async (amend, err) => {
-    const studyFile = readStudyFile(resolveShippedPath(file), flags, env, (text) => warn(err, text), amend)
+  const { draft, settle } = await offerShell(invocation, async (amend) => {
+    const studyFile = readStudyFile(resolveShippedPath(file), flags, env, amend)
     return await describeWorkload(studyFile, env)
   })
   for (const warning of draft.warnings) warn(output.err, warning)

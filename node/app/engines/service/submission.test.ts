@@ -40,23 +40,19 @@ test('a service file has the same fields, and flags replace them', (t) => {
   t.like(readService({ replicas: '0..2' }, [file], {}), { replicas: { min: 0, max: 2 } })
 })
 
-test('a service file with `by` is taken with a warning, and one with a range that makes no sense is refused', (t) => {
+test('a service file with `by`, or with a range that makes no sense, is refused', (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-service-file-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   const file = join(dir, 'service.yaml')
-  const warnings: string[] = []
   const readWith = (text: string) => {
     writeFileSync(file, `name: chat\n${text}\n`)
-    return readService({}, [file], {}, undefined, (warning) => warnings.push(warning))
+    return readService({}, [file], {})
   }
   t.is(readWith('job: {command: vllm serve}\nreplicas: 2').replicas, 2)
   t.throws(() => readWith('job: {command: vllm serve}\nreplicas: {min: 4, max: 2}'), {
     message: /service\.yaml:3.*replicas: '4\.\.2' is not accepted/
   })
-  t.deepEqual(warnings, [])
-  t.false('doneBy' in readWith('job: {command: vllm serve, by: 3h}').job)
-  t.is(warnings.length, 1)
-  t.regex(warnings.join(), /service\.yaml:2.*job\.by has no effect .*; remove it/)
+  t.throws(() => readWith('job: {command: vllm serve, by: 3h}'), { message: /service\.yaml:2.*\bby\b/ })
 })
 
 test('an engine whose adapters are trained has to take them, and the message says what it lacks', (t) => {

@@ -10,7 +10,7 @@ import { withoutSingleJobFields } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { isYamlFile } from '../../submit/after-file.ts'
-import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
+import { VERBATIM_FIELDS, jobParts, withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf, readPart, withBudgetUnit, refuseRange } from '../../submit/job/needs.ts'
 import { jobWithoutUnset, refuseUnset, withoutUnset } from '../../submit/job/unset.ts'
 import { AS_DECLARED } from '../../submit/shell/missing.ts'
@@ -66,14 +66,14 @@ export function readService(
   args: string[],
   env: NodeJS.ProcessEnv,
   model?: KnownModel,
-  warn?: Warn,
+  warn?: (warning: string) => void,
   amend = AS_DECLARED
 ): ServiceBody {
   const [first = '', ...rest] = args
   if (cliFlags.adapter !== undefined && !isHubAddress(first)) throw adapterUnsupportedError()
   if (!isYamlFile(first)) refuseUnset(cliFlags)
   const input = isYamlFile(first)
-    ? readServiceFile(first, cliFlags, rest, env, warn)
+    ? readServiceFile(first, cliFlags, rest, env)
     : isHubAddress(first)
       ? {
           ...withAdapter(
@@ -121,13 +121,7 @@ export function readService(
 }
 
 /** Reads a service file. Command-line flags override its fields, and a command after the file overrides its command. */
-function readServiceFile(
-  file: string,
-  cliFlags: ServeFlags,
-  command: string[],
-  env: NodeJS.ProcessEnv,
-  warn?: Warn
-): ServiceInput {
+function readServiceFile(file: string, cliFlags: ServeFlags, command: string[], env: NodeJS.ProcessEnv): ServiceInput {
   const fields = VERBATIM_FIELDS.flatMap((field) => [`job.${field}`, `fineTuning.job.${field}`])
   const { value, at } = readYamlFile(resolveShippedPath(file), ServiceFileSchema, {
     asWritten: fields,
@@ -136,7 +130,6 @@ function readServiceFile(
   const { job: fileJob, fineTuning: section, ...serviceFields } = withoutUnset(value, cliFlags)
   const job = jobWithoutUnset(fileJob, cliFlags)
   const parts = jobParts(job, resolve(file), (path) => at(['job', ...path]), env)
-  warnOfIgnored(parts, warn)
   const label: LabelOf = (key) => (Object.hasOwn(serviceFields, key) ? at([key]) : parts.label(key))
   return {
     ...withFlags({ flags: { ...parts.flags, ...serviceFields }, label }, cliFlags),

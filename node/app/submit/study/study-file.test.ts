@@ -209,14 +209,9 @@ test('study.schema.json, which editors use, is up to date', (t) => {
   t.like(committed, { required: ['name', 'job', 'space', 'metric', 'trials'] })
 })
 
-test('a study file with `by` is taken, with one warning that it has no effect', (t) => {
-  const warnings: string[] = []
-  const read = (text: string) => readStudyFile(fileOf(t, text), {}, {}, (warning) => warnings.push(warning))
-  read(WHOLE)
-  t.deepEqual(warnings, [])
-  t.false('doneBy' in read(WHOLE.replace('  cpus: 1', '  by: 3h')).job)
-  t.is(warnings.length, 1)
-  t.regex(warnings.join(), /study\.yaml:4.*job\.by has no effect .*; remove it/)
+test('a study file with `by` is refused, since no trial would meet the deadline', (t) => {
+  const file = fileOf(t, WHOLE.replace('  cpus: 1', '  by: 3h'))
+  t.throws(() => readStudyFile(file, {}, {}), { message: /study\.yaml:4.*\bby\b/ })
 })
 
 test('a parameter or variable can be called `constructor`, and `__proto__` is refused instead of dropped', (t) => {

@@ -6,7 +6,7 @@ import type { StudyPlan } from '../../../../protocol/tune/study.ts'
 import type { StudySubmitSchema } from '../../schema/studies.ts'
 import { withoutSingleJobFields } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
-import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
+import { VERBATIM_FIELDS, jobParts } from '../job-file.ts'
 import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission, type RunFlags } from '../job/submission.ts'
@@ -39,16 +39,10 @@ export type StudyBody = Omit<z.input<typeof StudySubmitSchema>, 'plan'> & { plan
  * Reads and checks a study file. Paths in it are relative to its folder.
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStudyFile(
-  file: string,
-  flags: TuneFlags,
-  callerEnv: NodeJS.ProcessEnv,
-  warn?: Warn,
-  amend?: Amend
-): StudyBody {
+export function readStudyFile(file: string, flags: TuneFlags, callerEnv: NodeJS.ProcessEnv, amend?: Amend): StudyBody {
   const fields = VERBATIM_FIELDS.map((field) => `job.${field}`)
   const parsed = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
-  return studyBody(parsed, file, flags, callerEnv, warn, amend)
+  return studyBody(parsed, file, flags, callerEnv, amend)
 }
 
 /** Builds the request from a parsed study file. @throws UsageError */
@@ -57,13 +51,11 @@ export function studyBody(
   file: string,
   flags: TuneFlags,
   callerEnv: NodeJS.ProcessEnv,
-  warn?: Warn,
   amend = AS_DECLARED
 ): StudyBody {
   const value = withoutUnset(fileContent, flags)
   const folder = dirname(resolve(file))
   const parts = jobParts(jobWithoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), callerEnv)
-  warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
   const { maxPrice, only, forget, requirements, repository, gitHistory, include, shellEnv, unset } = flags
