@@ -95,11 +95,14 @@ it(`${NEEDS} a version with which Ray does not run is installed for a program th
   t.regex(ended.log(), /^has 1$/m)
 })
 
-it(`${NEEDS} a program that imports only what providers have runs if its packages fail, and the summary says so`, async (t) => {
-  const ended = await run(['--ray', 'none'], 'import six\nprint("ran")', 'six\ntiny_dep')
-  t.is(ended.code, 0, ended.stderr)
-  t.regex(ended.stderr, /^packages +no tiny-dep \(requirements\.txt\)$/m)
-  t.regex(ended.log(), /^ran$/m)
+it(`${NEEDS} a failed installation stops even a program that imports only what providers have`, async (t) => {
+  const program = 'import six\nprint("ran")'
+  const failed = await run(['--ray', 'none'], program, 'six\ntiny_dep')
+  t.is(failed.code, 122, failed.stderr)
+  t.regex(failed.stderr, /use `--requirements none`/)
+  const without = await run(['--ray', 'none', '--requirements', 'none'], program, 'six\ntiny_dep')
+  t.is(without.code, 0, without.stderr)
+  t.regex(without.log(), /^ran$/m)
 })
 
 it(`${NEEDS} all examples of the page on Python run in one program, and say what the page says`, async (t) => {

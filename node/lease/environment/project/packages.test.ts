@@ -133,11 +133,11 @@ test('`jupyter` comes with any package that brings it along', async (t) => {
   }
 })
 
-test('a script that installs something gets the declared packages too, if they can be had', async (t) => {
+test('a script that installs something gets the declared packages too, and fails without them', async (t) => {
   const dir = projectFolder(t, { 'requirements.txt': 'torch', 'train.py': 'import torch' })
   const found = await findProject(dir, ['sh', '-c', 'pip install rich; python train.py'])
   t.deepEqual(linesIn(found), ['torch'])
-  t.true(found.isOptional)
+  t.falsy(found.isOptional)
 })
 
 test('packages that no import names are installed, unless the command is plain', async (t) => {
@@ -159,9 +159,15 @@ test('packages that no import names are installed, unless the command is plain',
   t.deepEqual(await find('import os, sys, time, numpy, ray\nprint(sys.executable)'), [])
 })
 
-test('a program that shows no need for an unreadable file runs, and its summary has the reason', async (t) => {
+test('an unreadable file stops even a program that shows no need for it, unless it is told to install nothing', async (t) => {
   const dir = projectFolder(t, { 'requirements.txt': '-r gone.txt', 'a.py': 'import pickle' })
-  t.regex(String((await findProject(dir, ['python', 'a.py'])).changes), /^none of the project's packages: .*gone\.txt/)
+  for (const command of [
+    ['python', 'a.py'],
+    ['sh', '-c', 'pip install rich; python a.py']
+  ]) {
+    await t.throwsAsync(findProject(dir, command), { message: /gone\.txt/ })
+    t.is((await findProject(dir, command, { wantsPackages: false })).packages, undefined)
+  }
 })
 
 test('what pyproject.toml declares beyond requirements.txt is installed too, and the pins of the list win', async (t) => {
@@ -230,7 +236,7 @@ test('a program is found also if the command changes its directory, and a commen
   await t.throwsAsync(findProject(dir, ['sh', '-c', 'cd other && python train.py']), { message: /needs lab/ })
   writeFileSync(join(dir, 'train.py'), 'import json')
   t.deepEqual(linesIn(await findProject(dir, ['sh', '-c', 'cd scripts && python train.py'])), ['numpy==1.26.4'])
-  t.true((await findProject(dir, ['sh', '-c', 'cd /work && python train.py'])).isOptional)
+  t.falsy((await findProject(dir, ['sh', '-c', 'cd /work && python train.py'])).isOptional)
 })
 
 test('a dataset in the folder is not searched for programs', async (t) => {

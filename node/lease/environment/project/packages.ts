@@ -51,7 +51,7 @@ export interface FoundProject {
   packages?: ProjectPackages
   /** Declared packages that are skipped, because providers cannot install them and the program does not import them. */
   leftOut: string[]
-  /** The job runs without the packages if they cannot be installed. */
+  /** Set if no file declares the packages. The job runs without them if they cannot be installed. */
   isOptional?: boolean
   /** Set if the program does not need Ray. Lists the providers' preinstalled packages that it may import. */
   raylessImports?: string[]
@@ -253,8 +253,8 @@ export async function findProject(
 }
 
 /**
- * Counts recipes and sourced scripts if that supplies a module without which the job would fail. Otherwise its packages
- * stay as they were up to Swarm 0.7.0, because any change would repeat finished maps and steps.
+ * Counts recipes and sourced scripts if that supplies a module without which the job would fail. Otherwise they are
+ * ignored, because a change of its packages would repeat finished maps and steps.
  */
 async function withIndirectNeeds(direct: Choice, choose: (needs: ProgramNeeds) => Promise<Choice>): Promise<Choice> {
   const needs = direct.needs.withIndirect
@@ -294,35 +294,21 @@ async function findPackages(
     selection.extras.length + selection.groups.length + addedFrom.length > 0 || options.named !== undefined
   const showsNoPackageUse =
     !isExplicitlyRequested && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
-  const installsOwnPackages = !isExplicitlyRequested && needs.installs
   for (const [from, load] of readers) {
     if (program.runsUv && !isExplicitlyRequested)
       return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
     if (isPlain && !isExplicitlyRequested && needs.imports.size === 0) return notNeeded(from)
-    // Up to Swarm 0.4.0, programs that install their own packages or show no use of any ran without the project's
-    // packages, so a failed installation must not stop them.
-    let isOptional = installsOwnPackages || (showsNoPackageUse && needs.imports.size === 0)
-    try {
-      const declared = await readWanted(await load(), dir, from, selection, needs)
-      if (declaresNothing(declared.packages)) continue
-      const { file, local } = await preferLocal(declared, dir, needs, options)
-      const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
-      const isBaseSufficient = showsNoPackageUse && isServedByBase(file, needs)
-      const mayDifferFromBase =
-        isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
-      if (isPlain && isBaseSufficient && !mayDifferFromBase) return notNeeded(from)
-      const isStaleLockRejected = file.isStale === true && selection.runner?.switches.includes('--locked') === true
-      isOptional = !isStaleLockRejected && (installsOwnPackages || isBaseSufficient)
-      if (isStaleLockRejected) throw requirementsError(String(file.changes?.[0]))
-      return {
-        ...(await allPackages(file, from, dir, needs, options)),
-        ...omitUndefined({ local }),
-        ...(isOptional && { isOptional })
-      }
-    } catch (error) {
-      if (!isOptional || !(error instanceof LayerError)) throw error
-      return { leftOut: [], changes: [`none of the project's packages: ${error.message}`] }
-    }
+    const declared = await readWanted(await load(), dir, from, selection, needs)
+    if (declaresNothing(declared.packages)) continue
+    const { file, local } = await preferLocal(declared, dir, needs, options)
+    const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
+    const isBaseSufficient = showsNoPackageUse && isServedByBase(file, needs)
+    const mayDifferFromBase =
+      isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
+    if (isPlain && isBaseSufficient && !mayDifferFromBase) return notNeeded(from)
+    if (file.isStale === true && selection.runner?.switches.includes('--locked') === true)
+      throw requirementsError(String(file.changes?.[0]))
+    return { ...(await allPackages(file, from, dir, needs, options)), ...omitUndefined({ local }) }
   }
   return undefined
 }
@@ -374,8 +360,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
     )
     if (local === undefined) return { leftOut: [] }
     const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
-    // Jobs that declare no packages have always run without the local ones, so a failed installation must not stop
-    // them.
+    // Nobody has declared these packages, so a failed installation must not stop the job.
     return { ...found, local, ...(!isAllLocal && found.packages && { isOptional: true }) }
   } catch (error) {
     if (isAllLocal || !(error instanceof LayerError) || error.code === LayerErrorCode.unreachable) throw error
