@@ -12,8 +12,6 @@ import type { NodeParts } from './parts.ts'
  * machine more than 10 s.
  */
 const IDLE_TIMEOUT_MS = 20_000
-/** The idle timeout for a node with a deadline. Requesters on 0.3.0 fetch a job's storage only once a minute. */
-const DEADLINE_IDLE_TIMEOUT_MS = 65_000
 /** A node without a deadline stops after this time even if somebody is still fetching. */
 const MAX_HANDOVER_MS = 60_000
 const POLL_MS = 50
@@ -63,7 +61,7 @@ export async function handover(
         .peers()
         .some(({ peer, connected }) => connected && unfetched.some(({ by }) => by === peer))
       if (!hasConnectedFetcher || now - lastTrafficMono > IDLE_TIMEOUT_MS || now - start > MAX_HANDOVER_MS) return
-    } else if (now > deadline || now - lastTrafficMono > DEADLINE_IDLE_TIMEOUT_MS) {
+    } else if (now > deadline || now - lastTrafficMono > IDLE_TIMEOUT_MS) {
       for (const job of new Set(unfetched.map(({ job }) => job))) events.emit({ event: 'handover:incomplete', job })
       return
     }
