@@ -19,7 +19,7 @@ const END_BY_CAUSE: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze(
   [EndCause.preparing]: 'unplaced'
 })
 
-/** A cause that only newer versions know also maps to `lost`. The trial is then retried, a limited number of times. */
+/** A `lost` trial is retried, a limited number of times. */
 export function jobEnd({ cause }: Outcome): JobEnd {
   return END_BY_CAUSE[cause] ?? 'lost'
 }

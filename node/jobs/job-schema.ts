@@ -30,7 +30,7 @@ const HazardsField = z
     z.object({
       code: z
         .string()
-        .describe('`never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes'),
+        .describe('`never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added'),
       path: z.string().optional(),
       warning: z.string()
     })
@@ -51,7 +51,7 @@ export const MemberSchema = z.object({
   relation: z
     .enum(['mine', 'friend', 'stranger'])
     .optional()
-    .describe('whose machine it was when chosen; absent in jobs of older versions'),
+    .describe('whose machine it was when chosen; absent if that was not recorded'),
   isNetworkMember: z.boolean().optional().describe('true in a private network, where `stranger` means another member'),
   roles: z.array(z.enum(['head', 'driver'])),
   units: z.array(Unit),
@@ -135,7 +135,7 @@ const WaitingSchema = z.object({
       place: Count.optional().describe('1 if this job is next; absent if reputation or a lottery decides')
     })
     .optional()
-    .describe('the queue in which the job stands best, as its provider reports it; absent up to version 0.5.0')
+    .describe('the queue in which the job stands best, as its provider reports it')
 })
 
 export const JobSchema = z.object({
@@ -176,7 +176,7 @@ export const JobSchema = z.object({
   requested: z
     .object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() })
     .optional()
-    .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent in jobs of older versions'),
+    .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent if they were not recorded'),
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
   lastRanOn: z
@@ -252,7 +252,7 @@ export const TimelineSchema = z.object({
   events: z.array(EventSchema),
   spans: z.array(SpanSchema),
   data: z.array(JobDataSchema).describe("the job's datasets, and how much of them each member has"),
-  network: JobNetworkSchema.optional().describe('absent in version 0.1.0'),
+  network: JobNetworkSchema.optional(),
   usage: z.array(MemberUsageSchema).optional().describe('utilization in the latest attempt, if reported'),
   idle: IdleSchema.optional().describe("set while the job's GPUs have been idle for minutes")
 })

@@ -142,7 +142,7 @@ export interface JobSubmission extends PartOf<'job'> {
   trustsMembers?: boolean | undefined
   /**
    * The prices shown to the user, which become the job's price ceiling. Set by `pinPrices`. If empty, the prices from
-   * the job's first search are used. If absent, there is no price ceiling, as in workloads stored by 0.5.0.
+   * the job's first search are used. If absent, there is no price ceiling.
    */
   prices?: PriceRange[] | undefined
   /** The job's workload has a cost limit, which replaces the price ceiling. */
@@ -191,7 +191,7 @@ export interface EarlierSubmission extends JobRecipe {
   variables: string[]
   /** Digest of the working directory as it was sent. */
   archive: Digest
-  /** The digests of its datasets. Nodes up to 0.5.0 report neither this nor the following fields. */
+  /** The digests of its datasets. */
   data?: Array<{ name: string; sha256: Digest }> | undefined
   /** Its container image, or else its Debian packages. */
   image?: { name: string; sha256: Digest } | undefined

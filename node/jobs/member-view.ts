@@ -1,6 +1,5 @@
 /** The providers of a job, as users see them. */
 import { EndCause, type PeerId, type UnitOffer } from '../../protocol/messages/messages.ts'
-import { withReasonCode } from '../../protocol/older-texts.ts'
 import {
   endKey,
   type FormerStay,
@@ -56,7 +55,7 @@ export function gangMembers(job: Job, gang: Gang, live: JobLive): JobMember[] {
         relation: row?.relation,
         isNetworkMember: row?.isNetworkMember,
         layers: row?.layers,
-        lost: withReasonCode(gang.lost?.[peer]),
+        lost: gang.lost?.[peer],
         payment,
         replaces,
         added: addedState(gang, member, isPresent),

@@ -1,6 +1,7 @@
 import test from 'ava'
+import { truncateOutput } from '../../protocol/provider/gang/exits.ts'
 import { CHECK_DONE, CHECK_PENDING } from '../files/transfer/log-notes.ts'
-import { strictDetail } from '../lease/environment/check/findings.ts'
+import { strictError } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import { packageChanges } from './package-changes.ts'
 
@@ -10,11 +11,6 @@ async function changesIn(chunks: string[], view: object = {}): Promise<string[]>
 }
 
 const SIX = 'six 2 instead of six==1 (uv.lock)'
-
-test('the one line of a provider up to 0.5.0 is split into its packages', async (t) => {
-  const changes = ['a 2 instead of a==1 ; os_name == "posix"', 'no b (skipped: it cannot be installed)']
-  t.deepEqual(await changesIn([`${CHANGES_NOTE}${changes.join('; ')}\nran\n`]), changes)
-})
 
 test('differences are found behind the long output of a setup script, and not in that of the program', async (t) => {
   const chunks = [
@@ -32,8 +28,12 @@ test('a project that is not installed is listed once, with the reason', async (t
 })
 
 test('a strict job that has failed has no log, and lists its differences all the same', async (t) => {
-  t.deepEqual(await changesIn([], { outcome: { detail: strictDetail([SIX, 'no a']) } }), [SIX, 'no a'])
-  const detail = strictDetail(Array.from({ length: 500 }, (_, at) => `no package-${at}`))
-  const changes = await changesIn([], { outcome: { detail: detail.slice(0, 1000) } })
+  const reported = async (differences: string[]) => {
+    const { message: detail, diagnosis } = strictError(differences)
+    return await changesIn([], { outcome: truncateOutput({ detail, ...(diagnosis && { diagnosis }), lastLines: [] }) })
+  }
+  const marked = 'a 2 instead of a==1 ; os_name == "posix"'
+  t.deepEqual(await reported([SIX, marked]), [SIX, marked])
+  const changes = await reported(Array.from({ length: 500 }, (_, at) => `no p${at}`))
   t.is(changes.at(-1), `and ${501 - changes.length} more`)
 })

@@ -5,7 +5,6 @@ import { NO_PROJECT } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
-import { differencesIn } from '../../protocol/older-texts.ts'
 import { GAP_PATTERN } from '../core/text/log-gap.ts'
 
 type JobLogReader = Pick<SwarmNode, 'logs' | 'findJob'>
@@ -14,11 +13,6 @@ type JobLogReader = Pick<SwarmNode, 'logs' | 'findJob'>
 const RANK_PREFIX = /^\(rank \d+, ip=[^)]*\) /
 /** The line length limit. A setup script's progress bar can fill megabytes without a line break. */
 const MAX_LINE_CHARS = 65_536
-/**
- * Splits the differences, which providers up to 0.5.0 write on one line. Does not match ` ; `, which precedes an
- * environment marker.
- */
-const SEPARATOR = /(?<! ); (?=[\w.-]+ \S+ instead of|no )/
 
 /** One entry for each package, and for Python itself. Never rejects. */
 export async function packageChanges(node: JobLogReader, job: JobId): Promise<string[]> {
@@ -34,13 +28,11 @@ export async function withPackageChanges(node: JobLogReader, view: JobView): Pro
 
 async function allChanges(node: JobLogReader, job: JobId, view: JobView | undefined): Promise<string[]> {
   const notes = await notesOf(node, job)
-  const logged = notes.flatMap((line) =>
-    line.startsWith(CHANGES_NOTE) ? line.slice(CHANGES_NOTE.length).split(SEPARATOR) : []
-  )
+  const logged = notes.flatMap((line) => (line.startsWith(CHANGES_NOTE) ? line.slice(CHANGES_NOTE.length) : []))
   // Prefer the note about a failed project build, which also gives the reason.
   const project = notes.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
   const fromLog = project === undefined ? logged : [...logged.filter((each) => !each.startsWith(NO_PROJECT)), project]
-  const fromOutcome = differencesIn(view?.outcome?.detail ?? '')
+  const fromOutcome = view?.outcome?.diagnosis?.differences ?? []
   return [...new Set([...(view?.packageChanges ?? []), ...fromLog, ...fromOutcome])]
 }
 

@@ -55,7 +55,7 @@ export function parentOfAccounts(workloads: readonly string[]): Parent | undefin
 
 /**
  * Derives a job's parent from the paths of its workload's files: `archive`, the packed working directory, and `pins`,
- * the file that pins model commits. Records from 0.5.0 have these paths too.
+ * the file that pins model commits.
  */
 export function parentOfOrigin({ archive, pins = '' }: JobOrigin = {}): Parent | undefined {
   // A fine-tuning job shares its service's pins file but not its archive, so pins alone do not identify a parent.

@@ -20,7 +20,7 @@ export function savedOffer({
   }
 }
 
-/** A price in credits is saved as `priceMicroPerGpuHour`, which older versions also read. */
+/** Sets both settings, so that the other one does not keep an earlier price. */
 function savedPrice(priceMicro: number, currency: string | undefined): Partial<Config> {
   if (currency === undefined) return { priceMicroPerGpuHour: priceMicro, price: undefined }
   return { priceMicroPerGpuHour: 0, price: `${decimalOf(priceMicro)}${currency}` }

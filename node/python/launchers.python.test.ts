@@ -42,7 +42,7 @@ async function launch(command: string, { rank = 1, gpus = 2, isPerNode = true, e
         PYTHONPATH: [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':'),
         PYTHONDONTWRITEBYTECODE: '1',
         SWARM_IN_PROGRAM: '1',
-        ...(isPerNode && rankVariables({ rank, gpus, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env })),
+        ...(isPerNode && rankVariables({ rank, gpus, addresses: ['100.64.0.1', '100.64.0.2'], env })),
         ...env
       }
     })

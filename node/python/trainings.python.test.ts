@@ -32,7 +32,7 @@ async function run(program: string, { rank = 0, env = {} }: { rank?: number; env
       await mkdir(dirname(join(folder, file)), { recursive: true })
       await writeFile(join(folder, file), text)
     }
-    const variables = rankVariables({ rank, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env })
+    const variables = rankVariables({ rank, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], env })
     const PYTHONPATH = [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':')
     const all = {
       PATH: process.env['PATH'],

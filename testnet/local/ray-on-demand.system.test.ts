@@ -67,7 +67,26 @@ subprocess.run([sys.executable, "-c", "import ray; ray.init(); print('nodes:', l
   t.regex(await run(t, program, '--nodes', '2'), /nodes: 2$/m)
 })
 
-it(`${NEEDS} a job that can lose a provider has Ray from the beginning`, async (t) => {
+it(`${NEEDS} each attempt of a restartable job begins without Ray, and gets its own cluster`, async (t) => {
+  const { requester } = stage
+  const program = `
+import contextlib, os, time
+with contextlib.suppress(SystemExit):
+    ${TASKS_ON_ALL_NODES}
+if os.environ["SWARM_NUM_NODES"] == "2":
+    print("waiting", flush=True)
+    time.sleep(600)
+`
+  const flags = ['--nodes', '2', '--min-nodes', '1', '--per-node']
+  const running = stage.start(requester, stage.program(program, flags, { ray: true }))
+  await running.waitFor('stdout', /nodes: 2/)
+  await stage.testnet.stop(stage.providers[1]!)
+  const { code, stdout, stderr } = await running.ended
+  t.is(code, 0, stdout + stderr)
+  t.regex(stdout, /started before: False\n.*nodes: 2\n.*started before: False\n.*nodes: 1$/ms)
+})
+
+it(`${NEEDS} a job whose workers can be replaced has Ray from the beginning`, async (t) => {
   const program = 'import os; print("started:", os.path.exists(os.path.expanduser("~/t/session_latest")))'
   t.regex(await run(t, program, '--nodes', '2', '--min-nodes', '1'), /started: True$/m)
 })

@@ -127,7 +127,7 @@ export class Ranks {
     const startProvider = (node: number, replacement: number): Rank[] =>
       Array.from({ length: perNode }, (_, localRank) =>
         this.#fork(script, {
-          ...rankVariables({ rank: node, addresses, gpus: 0, isShared: true, env: {} }),
+          ...rankVariables({ rank: node, addresses, gpus: 0, env: {} }),
           RANK: `${node * perNode + localRank}`,
           LOCAL_RANK: `${localRank}`,
           SWARM_SYNC_REPLACEMENT: `${replacement}`,

@@ -18,7 +18,7 @@ const nodes = '1..8'
 
 test('a range needs new providers and Ray at once, and restarts only on request', (t) => {
   const { needs } = accepted({ nodes })
-  t.like(needs, { nodes: 1, maxNodes: 8, minNodes: 0, features: ['elastic-ray', 'outages'] })
+  t.like(needs, { nodes: 1, maxNodes: 8, minNodes: 0 })
   t.deepEqual(accepted({ maxNodes: 8 }).needs, needs)
   t.true(needsRayAtOnce(['python'], needs))
   t.is(paidUnits(needs), 8)

@@ -1,5 +1,4 @@
 /** What a range of nodes (`--nodes 1..8`) implies, and what it cannot be combined with. It autoscales a Ray job. */
-import { Feature, withFeature } from '../../../protocol/fit/features.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { isMpiLocal, mpiLaunches } from '../../lease/mpi/command.ts'
@@ -7,7 +6,7 @@ import { isMpiLocal, mpiLaunches } from '../../lease/mpi/command.ts'
 export const RANGE_ONLY_IN_JOBS = 'a range of nodes autoscales one Ray job, not maps, studies or services'
 
 interface RangeJob {
-  needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'sync' | 'ray' | 'features'>
+  needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'sync' | 'ray'>
   command: readonly string[]
   env: Readonly<Record<string, string>>
   image?: string | undefined
@@ -37,11 +36,11 @@ function whatFixesRanks({ needs, command, env, split }: RangeJob): string | unde
   return !isMpiLocal(env) && mpiLaunches(command, '').length > 0 ? 'mpirun' : undefined
 }
 
-/** Keeps a range away from older providers, which would ignore it. `2..2` is no range. */
+/** `2..2` is no range. */
 export function withRange<Job extends RangeJob>(job: Job): Job {
   const { maxNodes = 0, ...fixed } = job.needs
   if (maxNodes <= fixed.nodes) return { ...job, needs: fixed }
   // Only a job with `minNodes` restarts.
   const minNodes = fixed.minNodes || (job.maxRestarts ? fixed.nodes : 0)
-  return { ...job, needs: withFeature(withFeature({ ...job.needs, minNodes }, Feature.elasticRay), Feature.outages) }
+  return { ...job, needs: { ...job.needs, minNodes } }
 }

@@ -2,21 +2,19 @@
  * What `--sync` implies, and what it cannot be combined with. The flag selects a low-bandwidth way to synchronize
  * PyTorch DDP training.
  */
-import { Feature } from '../../../protocol/fit/features.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../protocol/messages/roster.ts'
 import { mpiLaunches } from '../../lease/mpi/command.ts'
 
-type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
+type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray'>
 
 export const SYNC_ONLY_IN_JOBS =
   'sync applies to one multi-node training job, not to maps, studies or services: remove it'
 
 export function withSync<Needs extends SyncNeeds>(needs: Needs): Needs {
   if (needs.sync === undefined) return needs
-  const features = [...new Set([...(needs.features ?? []), Feature.sync])]
-  return { ...needs, perNode: true, ray: needs.ray || NO_RAY, features }
+  return { ...needs, perNode: true, ray: needs.ray || NO_RAY }
 }
 
 interface SyncJob {

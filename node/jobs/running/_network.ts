@@ -24,6 +24,7 @@ import { PairFeed } from '../../files/transfer/pair-feed.ts'
 import { UsageFeed } from '../../core/usage/feed.ts'
 import type { WorkRuntime } from '../../lease/work/work.ts'
 import type { WorkContext } from './host/work.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 /** What the doubles of a test do. */
 export interface Stage {
@@ -288,14 +289,14 @@ export class TestNetwork {
     const missing = role === 'provider' ? [] : ["this is a test's requester"]
     const node = await createNode({
       config,
-      version: '0.1.0',
+      version: swarmVersion(),
       overrides: {
         host: { privileged: undefined, environment: undefined, resources: undefined, missing, swept: [] },
         work: doubleWork(this.#stage),
         settings: {
           units: role === 'provider' ? [unit] : [],
           diskMib: 10_000,
-          versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64', relayCommit: true, forgets: true }
+          versions: { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
         },
         failure: crash.signal,
         ...this.#overrides,

@@ -39,8 +39,7 @@ export class EndedJobs {
 
   /**
    * Stores all ended jobs, and drops those that the state no longer needs. Runs before the protocol starts, because
-   * release 0.1.0 kept a week of jobs in its state, which can be thousands. Deleting their files is slow, and is left
-   * to `release` so that it does not delay startup.
+   * they can be thousands. Deleting their files is slow, and is left to `release` so that it does not delay startup.
    */
   async settle(
     recovered: PeerState,

@@ -2,7 +2,6 @@ import test from 'ava'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { PairView } from '../../network/paths/view.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
-import { TransferError } from '../../files/transfer/errors.ts'
 import { jobNetwork } from './requester/event-history.ts'
 import { PathFollower } from './path-follower.ts'
 
@@ -31,7 +30,7 @@ test('each new path and the last metrics that members report are stored, and not
     }
   }
   async function* followPaths(member: string): AsyncGenerator<PairView[]> {
-    if (member === 'eve') throw new TransferError('bad-request', 'offset is missing or not valid')
+    if (member === 'eve') return
     yield [{ ...pairTo('bob', 1), state: 'searching' }, pairTo('stranger', 1)]
     if (member === 'bob') return
     for (const rttMs of [9, 8, 7]) yield [pairTo('bob', rttMs)]
@@ -49,9 +48,7 @@ test('each new path and the last metrics that members report are stored, and not
       ['alice', 'bob', 7]
     ]
   )
-  const { paths: known, untold } = jobNetwork(written)
-  t.deepEqual(known, [{ attempt: 1, peer: 'alice', pair: pairTo('bob', 7) }])
-  t.like(untold, [{ peer: 'eve' }])
+  t.deepEqual(jobNetwork(written).paths, [{ attempt: 1, peer: 'alice', pair: pairTo('bob', 7) }])
 })
 
 test('a job that grows from one provider has each member followed once', (t) => {

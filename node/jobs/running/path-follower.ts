@@ -10,7 +10,6 @@ import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { UnreachableError } from '../../network/p2p/errors.ts'
 import { type PairView, usedCandidate } from '../../network/paths/view.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 
 const RETRY_MS = 500
 const MAX_RETRY_MS = 30_000
@@ -112,10 +111,6 @@ export class PathFollower {
         }
         break
       } catch (error) {
-        if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) {
-          this.#emit(followed, member, { event: 'network:untold', reason: 'its version of Swarm does not report this' })
-          break
-        }
         if (tries + 1 >= MAX_TRIES && !(error instanceof UnreachableError)) break
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal: stop.signal }).catch(() => {})

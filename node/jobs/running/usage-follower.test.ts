@@ -3,7 +3,6 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { TransferError } from '../../files/transfer/errors.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 import type { UsageUpdate } from '../../core/usage/view.ts'
 import { stepTimesOf } from '../../core/usage/_step-times.ts'
@@ -49,7 +48,7 @@ async function follow(t: ExecutionContext, minutes: number) {
     },
     client: {
       async *followUsage(member) {
-        if (member === 'eve') throw new TransferError('bad-request', 'offset is missing or not valid')
+        if (member === 'eve') return
         yield* pieces[member as 'alice' | 'bob'] as AsyncIterable<UsageUpdate>
       }
     }

@@ -8,7 +8,6 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import { findIdle, type GpuMember, type Idle } from '../../core/usage/idle.ts'
 import { usageForHistory, ReportedUsage } from '../../core/usage/told.ts'
@@ -121,9 +120,8 @@ export class UsageFollower {
           this.#reportStepTime(job, followed.attempt, member, reported)
         }
         if (followed.reported.has(member)) return
-      } catch (error) {
-        // The member's version does not support this request.
-        if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) return
+      } catch {
+        // The loop tries again.
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal }).catch(() => {})
     }

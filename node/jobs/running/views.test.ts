@@ -2,7 +2,7 @@ import test from 'ava'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { leaseEnd, result } from '../../../protocol/requester/_messages.ts'
-import { bidOf, JOB, needsOf, Script, specOf, submitOf, versions } from '../../../protocol/requester/_script.ts'
+import { bidOf, JOB, needsOf, Script, specOf, submitOf } from '../../../protocol/requester/_script.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 import { jobView } from './views.ts'
 
@@ -21,27 +21,13 @@ test('a job that lost its lead waits for another attempt, and ends once a copy o
   t.like(view(), { phase: 'ended', outcome: { cause: 'succeeded' } })
 })
 
-test('a job says so if its provider is too old to install the project', (t) => {
-  const change = (features: string[], record: Partial<JobRecord>) => {
-    const script = new Script().running(['p1'])
-    const plan = script.job().plan.map((row) => ({ ...row, versions: { ...versions, features } }))
-    const state = { requester: script.state } as PeerState
-    return jobView(state, { ...script.job(), plan }, record as JobRecord).packageChanges?.join()
-  }
-  t.regex(change([], { installsProject: true }) ?? '', /not installed/)
-  t.is(change(['mpi'], { installsProject: true }), undefined)
-  t.is(change([], {}), undefined)
-})
-
-test('what follows from the plan is a difference only with providers that do not check the packages', (t) => {
-  const change = (features: string[]) => {
-    const script = new Script().running(['p1'])
-    const plan = script.job().plan.map((row) => ({ ...row, versions: { ...versions, features } }))
-    const job = { ...script.job(), plan, lostPackages: 'no torch' }
-    return jobView({ requester: script.state } as PeerState, job, { isDeclared: true } as JobRecord).packageChanges
-  }
-  t.deepEqual(change(['setup']), ["none of the project's packages: no torch"])
-  t.is(change(['setup', 'strict']), undefined)
+test('what follows from the plan is a difference only if providers have no declarations to check', (t) => {
+  const script = new Script().running(['p1'])
+  const job = { ...script.job(), lostPackages: 'no torch' }
+  const changes = (record: Partial<JobRecord>) =>
+    jobView({ requester: script.state } as PeerState, job, record as JobRecord).packageChanges
+  t.deepEqual(changes({}), ["none of the project's packages: no torch"])
+  t.is(changes({ isDeclared: true }), undefined)
 })
 
 test('a provider says why it could not keep its output', (t) => {

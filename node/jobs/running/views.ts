@@ -2,7 +2,6 @@
  * Converts the protocol's jobs and leases into user-facing views, without IO. In the protocol's data, `driver` is the
  * lead, `job.again` marks a restart, and the funnel counts the providers that remain at each stage of the search.
  */
-import { Feature } from '../../../protocol/fit/features.ts'
 import { othersWaiting } from '../../../protocol/requester/running/contention.ts'
 import { LOST_CONDA } from '../../lease/environment/check/declarations.ts'
 import { meetsMinVersion } from '../../../protocol/fit/nvidia.ts'
@@ -37,7 +36,6 @@ import { obstacleText } from '../../core/text/price-detail.ts'
 import { unitsField } from '../prices/units.ts'
 import { cachedModelText } from '../../core/text/cached-model.ts'
 import { unsharedText } from '../../core/text/unshared.ts'
-import { withReasonCode } from '../../../protocol/older-texts.ts'
 import { gangMembers, logWriters, owesOutput, plannedMembers } from '../member-view.ts'
 
 /** Maps a job's state to its user-facing phase. States that look the same to users share a phase. */
@@ -95,9 +93,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...omitUndefined({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
     funnel: withSharingHint(job, funnelView(job, live)),
-    outcome: withReasonCode(
-      job.outcome ?? (isRestarting ? undefined : job.finish && withUnpaidReason(job, job.finish))
-    ),
+    outcome: job.outcome ?? (isRestarting ? undefined : job.finish && withUnpaidReason(job, job.finish)),
     ...progressOf(state.requester.progress[job.job]),
     ...omitUndefined({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
@@ -164,20 +160,18 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
 }
 
 /**
- * Providers up to 0.5.0 do not verify packages. For them, this lists the environment differences that can be inferred
- * from the plan. No provider knows the differences from the user's own environment.
+ * The differences that providers do not report: those from the user's own environment, and, for a job that sent no
+ * declarations, those that follow from its plan.
  */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
-  const isChecked = job.plan.every(({ versions }) => versions.features?.includes(Feature.strict))
   const known = [...(record?.localChanges ?? []), ...concessionChanges(job)]
-  if (isChecked && record?.isDeclared === true) return known.length === 0 ? undefined : known
+  if (record?.isDeclared === true) return known.length === 0 ? undefined : known
   const changes = [
     ...known,
     (job.lostConda ?? record?.lostConda) && LOST_CONDA,
     ...(record?.packageChanges ?? []),
     job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
-    pythonChange(job),
-    record?.installsProject && projectChange(job)
+    pythonChange(job)
   ].filter((change) => typeof change === 'string')
   return changes.length === 0 ? undefined : changes
 }
@@ -199,12 +193,6 @@ function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
   if (projectPython === undefined || versions[0] === undefined) return undefined
   const python = sharedPython(versions, spec.needs) || minorVersion(versions[0].python)
   return python === projectPython ? undefined : `python ${python} instead of ${projectPython}`
-}
-
-/** Providers up to 0.3.0 list no features, and ignore the request to install the project. */
-function projectChange({ plan }: Job): string | undefined {
-  if (plan.every(({ versions }) => versions.features?.length)) return undefined
-  return 'the project itself is not installed on providers with Swarm 0.3.0 or older'
 }
 
 const STATES_AWAITING_LEAD: readonly JobState[] = [
@@ -306,7 +294,7 @@ function withDriverReason(
 /** Bids that were excluded because their versions differ from those of the other members. */
 function versionRefusals({ excludedByVersions: count }: Funnel): JobFunnel['refusals'] {
   const example =
-    'all providers of a job need the same minor versions of Ray and Python; with --requirements, older providers also need the same architecture'
+    'all providers of a job need the same minor versions of Ray and Python; with --requirements, those without uv also need the same architecture'
   return count === 0 ? [] : [{ code: RefusalCode.versions, count, example }]
 }
 

@@ -53,7 +53,7 @@ test('the next lease reuses a result, unless it has another path', async (t) => 
   t.is(await measured(t, url, recent, '192.0.2.2'), undefined)
 })
 
-test('the bandwidth from an older version stays unknown', async (t) => {
+test('the bandwidth stays unknown if the member refuses the probe', async (t) => {
   t.is(await measured(t, (await openJobApi(t)).url, new Map()), undefined)
 })
 

@@ -101,7 +101,6 @@ export class LeaseBandwidth {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)])
     const response = await agent.ask(address, { method: 'GET', path: PROBE_ROUTE.prefix, signal })
     try {
-      // Older versions respond with 404.
       if (response.statusCode !== 200) throw new Error(`the member answered with status ${response.statusCode}`)
       const tunnelBytes = async (): Promise<number> => await network.receivedBytes(pair.peer)
       const mbps = await measureDownload(response, usedCandidate(pair)?.rttMs ?? 0, tunnelBytes)

@@ -1,6 +1,6 @@
 /** Errors of the managed Python environment, and of the environments of jobs. */
 import { SwarmError } from '../../../protocol/errors.ts'
-import { ReasonCode } from '../../../protocol/messages/messages.ts'
+import { type Diagnosis, ReasonCode } from '../../../protocol/messages/messages.ts'
 
 /** Why there is no managed Python environment. */
 export const EnvironmentErrorCode = {
@@ -57,22 +57,33 @@ export const PACKAGE_PROBLEMS: readonly LayerErrorCode[] = [
   LayerErrorCode.hash
 ]
 
+/** A CUDA build of torch, such as `torch==2.13.0+cu126`. Installers name the package that failed only in their text. */
+const TORCH_BUILD = /^.*\btorch(vision|audio)?(==| )[\d.]+\+cu\d/
+
+interface LayerErrorOptions extends ErrorOptions {
+  isFinal?: boolean
+  reasonCode?: ReasonCode
+  diagnosis?: Diagnosis
+}
+
 /** A job's environment cannot be built. The message names the line or package. */
 export class LayerError extends SwarmError<LayerErrorCode> {
   /** Whether the job's own files are the cause, so that the build would fail on other providers too. */
   readonly isFinal: boolean
   readonly reasonCode: ReasonCode
+  readonly diagnosis: Diagnosis | undefined
 
   constructor(
     code: LayerErrorCode,
     message: string,
-    { isFinal, reasonCode, ...options }: ErrorOptions & { isFinal?: boolean; reasonCode?: ReasonCode } = {}
+    { isFinal, reasonCode, diagnosis, ...options }: LayerErrorOptions = {}
   ) {
     super('LayerError', code, message, options)
     const blamesPackages = code === LayerErrorCode.requirements || PACKAGE_PROBLEMS.includes(code)
     // Any other problem may be specific to this provider.
     this.isFinal = isFinal ?? blamesPackages
     this.reasonCode = reasonCode ?? (blamesPackages ? ReasonCode.packages : ReasonCode.environment)
+    this.diagnosis = TORCH_BUILD.test(message) ? { ...diagnosis, isTorchBuild: true } : diagnosis
   }
 }
 

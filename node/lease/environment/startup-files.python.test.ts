@@ -89,7 +89,7 @@ test('a launcher learns of the other providers once, whatever PYTHONPATH is', as
   const argv = [join(root, 'accelerate'), 'launch', 'train.py']
   writeFileSync(join(root, 'accelerate'), 'import sys; print(sys.argv.count("--num_machines"))')
   writeFileSync(join(root, 'own/sitecustomize.py'), '')
-  const own = rankVariables({ rank: 1, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env: {} })
+  const own = rankVariables({ rank: 1, gpus: 0, addresses: ['100.64.0.1', '100.64.0.2'], env: {} })
   const options = { argv, env: {}, own, headAddress: '100.64.0.1', logFile: '' }
   const { env } = driverSpec(options, { PYTHONPATH }, {})
   for (const path of [PYTHONPATH, '.', '', `${root}/own:${PYTHONPATH}`])

@@ -10,8 +10,7 @@ export const MANAGED_ONLY_FLAGS: readonly string[] = ['-I', '-X', 'swarm-managed
 
 /**
  * Writes the startup files that are missing or out of date.
- * @param swarmPythonDir the path of `node/python` inside sandboxes. The `.pth` file does nothing outside a sandbox, or
- * in a sandbox of Swarm 0.3.0.
+ * @param swarmPythonDir the path of `node/python` inside sandboxes. The `.pth` file does nothing outside a sandbox.
  */
 export async function addStartupFiles(
   environment: Pick<PythonEnvironment, 'path' | 'pythonMinor' | 'basePrefix'>,

@@ -116,8 +116,7 @@ export class LayerStore {
     }
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
-      // Records from Swarm 0.4.0 and earlier may have neither `isPublic` nor `requesters`. Such an image may be
-      // private, so a requester must supply it again.
+      // An image whose record does not say who may use it may be private, so a requester must supply it again.
       const hasVisibility = image?.isPublic === true || image?.requesters !== undefined
       if (hasVisibility && image.layers.every((key) => this.#layers.has(key))) this.#images.set(digest, image)
       else await rm(join(dir, 'images', digest), { force: true })

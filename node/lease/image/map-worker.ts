@@ -4,9 +4,7 @@
  */
 import type { ImageSettings } from './settings.ts'
 
-/**
- * Marks a command as a map worker. Python ignores this option, so providers on older releases still start the worker.
- */
+/** Marks a command as a map worker. Python ignores this option. */
 const WORKER_FLAG = ['-X', 'swarm-worker'] as const
 
 /** conda images add their Python to PATH only in their ENTRYPOINT. */

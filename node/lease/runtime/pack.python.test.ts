@@ -227,7 +227,7 @@ with open("hole", "wb") as file: file.truncate(3000000)
     2_000_000
   )
   t.is(lost, '')
-  t.true(tarBytes > 12_000_000, 'older requesters get plain zeros')
+  t.true(tarBytes > 12_000_000, 'the archive has plain zeros')
   const sparse = read('sparse')
   t.deepEqual([sparse.length, sparse.slice(0, 5), sparse.slice(6_000_000, 6_000_003)], [9_000_000, 'begin', 'end'])
   t.is(sparse.replaceAll('\0', ''), 'beginend')

@@ -3,7 +3,7 @@
  * and the files are real.
  */
 import { createHash } from 'node:crypto'
-import { mkdir, mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -49,7 +49,6 @@ export interface Gates {
   /** The job's command. Default: not known. */
   command?: string[]
   env?: Record<string, string>
-  logBytes?: number
   onLeaseCount?: (count: number) => void
   /** Ray has not started on this host yet. */
   isFirstRay?: boolean
@@ -136,7 +135,6 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
       if (options.waitsForRay === true) done.push('before Ray')
       done.push(`driver ${options.argv.join(' ')} ${JSON.stringify({ ...options.env, ...options.own })}`)
       await writeFile(options.logFile, 'hello\n')
-      if (gates.logBytes !== undefined) await truncate(options.logFile, gates.logBytes)
       return driver
     },
     packOutput: async ({ file }) => {

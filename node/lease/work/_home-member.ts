@@ -20,8 +20,8 @@ export interface MemberOptions {
   relay?: Endpoint
   /** What UDP can do there. */
   udp?: UdpReach
-  /** Pings are neither sent nor answered, as in older versions. */
-  isOld?: boolean
+  /** The probe socket does not open, so pings are neither sent nor answered. */
+  lacksProbes?: boolean
 }
 
 const JOB = 'j-0123456789abcdef'
@@ -65,12 +65,12 @@ const methods = {
   make: async (peer: string, options: MemberOptions) => {
     self = peer
     name = jobName(self, JOB, 1)
-    const old = { ...privileged, openPaths: () => Promise.reject(new Error('older versions send no probes')) }
+    const failing = { ...privileged, openPaths: () => Promise.reject(new Error('the probe socket does not open')) }
     network = new LeaseNetwork({
       self,
       job: JOB,
       name,
-      privileged: options.isOld === true ? old : privileged,
+      privileged: options.lacksProbes === true ? failing : privileged,
       ports: new MeshPorts(),
       meshAddresses: () => ownAddresses(),
       natTraversal: {

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { decodeFields, encodeFields, withVolumes } from './private-fields.ts'
 
-test('fields have the wire format of 0.4.0', (t) => {
+test('fields keep the format in which queued jobs store them', (t) => {
   const fields = {
     setup: { script: 'make', inputs: ['Makefile', 'src/*'] },
     volumes: [{ name: 'cache', path: 'out' }],
@@ -28,8 +28,7 @@ test('fields have the wire format of 0.4.0', (t) => {
       pathVariables: [],
       placed: [],
       subdir: '',
-      shared: [],
-      readsLogGaps: false
+      shared: []
     }
   )
   t.deepEqual(encodeFields({ volumes: [], marksStderr: false }), {})

@@ -1,6 +1,6 @@
 /**
  * The codec for job fields that only a job's members may see. They are sent as reserved variables among the job's
- * environment variables, not in its offer. The names and encodings are a wire format that older nodes read.
+ * environment variables, not in its offer. Queued jobs store them, so the names and encodings must not change.
  */
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
@@ -34,22 +34,17 @@ export interface PrivateFields {
   pathVariables: string[]
   /** The directory below `/work` in which the job's processes start, or ''. Its Python modules read it too. */
   subdir: string
-  /** The user's paths, which the job gets too. Undefined if absent or invalid. Providers up to 0.7.0 ignore it. */
+  /** The user's paths, which the job gets too. Undefined if absent or invalid. */
   localMounts: LocalMounts | undefined
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
-  /** Providers up to version 0.6.0 ignore it. */
   aliases: EnvironmentAliases | undefined
   /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
   project: { version: string } | undefined
-  /**
-   * The declared packages, which providers compare with the installed ones. Providers up to version 0.5.0 ignore it.
-   */
+  /** The declared packages, which providers compare with the installed ones. */
   declared: Declarations | undefined
-  /** Asks providers to mark stderr in the log. Providers of version 0.3.0 ignore it. */
+  /** Asks providers to mark stderr in the log. */
   marksStderr: boolean
-  /** With `marksStderr`: the requester notices a gap in piped output. Those up to version 0.6.0 do not. */
-  readsLogGaps: boolean
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -90,11 +85,11 @@ const SharedDirs = z
   .max(MAX_SHARED_DIRS)
 
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
-  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr, readsLogGaps } = fields
+  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr } = fields
   return {
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
-    ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
+    ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(fields.localMounts && { [Reserved.localMounts]: encodeLocalMounts(fields.localMounts) }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
@@ -137,12 +132,10 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return text === undefined ? undefined : decodeDeclarations(text)
     },
     project: version === undefined ? undefined : { version },
-    marksStderr: Reserved.marksStderr in env,
-    readsLogGaps: env[Reserved.marksStderr] === '2'
+    marksStderr: Reserved.marksStderr in env
   }
 }
 
-/** Slashes are escaped, because older providers cache no builds if a variable has a path like `/home/ann/work`. */
 function encodeLocalMounts({ project, home }: LocalMounts): string {
   return String(new URLSearchParams({ project, ...omitUndefined({ home }) }))
 }

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { type RankInfo, rankVariables } from './rank-variables.ts'
 
-const place: RankInfo = { rank: 1, addresses: ['100.64.0.1', '100.64.0.3'], gpus: 2, isShared: true, env: {} }
+const place: RankInfo = { rank: 1, addresses: ['100.64.0.1', '100.64.0.3'], gpus: 2, env: {} }
 const ALWAYS = {
   SWARM_NODE_RANK: '1',
   SWARM_NUM_NODES: '2',
@@ -39,10 +39,6 @@ test('without a GPU, accelerate is told to use CPUs, and its rank', (t) => {
   const expected = { ACCELERATE_USE_CPU: 'true', MV2_COMM_WORLD_RANK: '1', MV2_COMM_WORLD_SIZE: '2' }
   t.like(rankVariables({ ...place, gpus: 0 }), expected)
   t.false('ACCELERATE_USE_CPU' in rankVariables({ ...place, gpus: 1 }))
-})
-
-test('if a member of an older version would not come, no program waits for it', (t) => {
-  t.deepEqual(rankVariables({ ...place, isShared: false }), ALWAYS)
 })
 
 test('a job with one member, and one whose members train for themselves, has only worlds of one', (t) => {

@@ -16,11 +16,6 @@ export interface RankInfo {
   gpus: number
   /** With `--total-gpus`: the members' numbers of GPUs by rank, which may differ. */
   gpusByRank?: readonly number[] | undefined
-  /**
-   * Whether all members set the same variables. Older providers set fewer, so their programs would never join the
-   * process group, and this member would hang.
-   */
-  isShared: boolean
   /** The job's own variables. With `WORLD_SIZE=1` among them, each member trains independently. */
   env: Readonly<Record<string, string>>
   /** The number of layers by rank, if a model is split. */
@@ -28,7 +23,7 @@ export interface RankInfo {
 }
 
 export function rankVariables(info: RankInfo): Record<string, string> {
-  const { rank, addresses, gpus, gpusByRank, isShared, env, layers } = info
+  const { rank, addresses, gpus, gpusByRank, env, layers } = info
   const trainsIndependently = env['WORLD_SIZE'] === '1'
   const world = trainsIndependently ? [] : addresses
   const worldRank = trainsIndependently ? 0 : rank
@@ -41,9 +36,7 @@ export function rankVariables(info: RankInfo): Record<string, string> {
     ...(layers && { SWARM_SPLIT_LAYERS: layers.join(',') }),
     ...torchrunVariables(worldRank, world, gpus),
     NODE_RANK: String(worldRank),
-    ...(isShared && world.length > 1
-      ? trainingVariables(worldRank, world.length, Math.max(gpus, ...(gpusByRank ?? [])))
-      : {})
+    ...(world.length > 1 ? trainingVariables(worldRank, world.length, Math.max(gpus, ...(gpusByRank ?? []))) : {})
   }
 }
 

@@ -13,8 +13,7 @@ import { RankLogs } from '../runtime/rank-logs.ts'
 import { LineSplitter } from '../runtime/tail.ts'
 import { hostNames, jobName } from './names.ts'
 import { TransferError } from '../../files/transfer/errors.ts'
-import { encodeFields } from './private-fields.ts'
-import { gapLine, MISSING_END_LINE, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
+import { gapLine, MISSING_END_LINE } from '../../core/text/log-gap.ts'
 
 test('members find each other by host name and rank, and by the provider’s name if it is valid and unique', (t) => {
   const member = (peer: string, name: string, rank: number) => ({ peer, name, rank, address: `100.64.0.${rank + 1}` })
@@ -251,23 +250,4 @@ for (const [rank, texts, responses, hasSucceeded, isReported] of [
     own.complete()
     await ranks.drain(30, NEVER_MS)
     t.is((await lines()).join().includes(MISSING_END_LINE), isReported)
-  })
-
-for (const [fields, logBytes, cause] of [
-  [{ marksStderr: true }, WHOLE_LOG_BYTES + 1, 'failed'],
-  [{ marksStderr: true }, WHOLE_LOG_BYTES, 'succeeded'],
-  [{ marksStderr: true, readsLogGaps: true }, WHOLE_LOG_BYTES + 1, 'succeeded'],
-  [{}, WHOLE_LOG_BYTES + 1, 'succeeded']
-] as const)
-  test(`a program that printed ${logBytes} bytes with ${JSON.stringify(fields)} has ${cause}`, async (t) => {
-    const job = await testWork(t, { env: encodeFields(fields), logBytes })
-    job.prepare()
-    job.join()
-    job.start()
-    await job.reported('workReady')
-    job.work.handle({ type: 'startProgram', lease, epoch, command: ['cat'], requester: 'asker' })
-    job.exit({ code: 0, signal: null, oomKilled: false, lastLines: [], summary: 'exit code 0' })
-    t.like(await job.reported('programExited'), { outcome: { cause } })
-    job.stop(false)
-    await job.reported('stopped')
   })

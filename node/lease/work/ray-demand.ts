@@ -56,7 +56,7 @@ export class RayDemand {
     }
   }
 
-  /** Membership cannot change here: an elastic job on several providers always starts Ray before its program. */
+  /** Membership cannot change here: a job that may gain or lose members starts Ray before its program. */
   async #startOthers(): Promise<void> {
     const { self, network, info, ended } = this.#options
     // Longer than a member's own timeout, whose failure names the cause.

@@ -5,7 +5,6 @@
 import { SAVING_NOTE } from '../../files/transfer/log-notes.ts'
 import { join } from 'node:path'
 import { isGpu } from '../../../protocol/fit/units.ts'
-import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { StepTimesCollector } from '../../files/job-api/step-times.ts'
 import { PairFeed } from '../../files/transfer/pair-feed.ts'
@@ -223,8 +222,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     startHere: async () => await parts.ray.demand(),
     onFailed: (error) => reports.fail(EndCause.runtimeFailed, error)
   })
-  const maxOutputBytes = (): number =>
-    Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
+  const maxOutputBytes = (): number => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || Infinity)
   const scaling = new LeaseScaling({
     ...context,
     network,

@@ -66,7 +66,7 @@ export interface TunnelPeer {
   publicKey: Uint8Array
   presharedKey?: Uint8Array
   /**
-   * A real address, for peers of older versions and for IPv6. Only the initiator of a pair has it. The responder learns
+   * A real address, for peers without path probes and for IPv6. Only the initiator of a pair has it. The responder learns
    * the endpoint from the first handshake.
    */
   endpoint?: { address: string; port: number }

@@ -87,7 +87,7 @@ export class BaselineRanks {
     const addresses = this.#pair.map(({ address }) => address)
     return spawn('nsenter', [`--net=/run/netns/${namespace}`, ...argv], {
       env: {
-        ...rankVariables({ rank, addresses, gpus: 0, isShared: true, env: {} }),
+        ...rankVariables({ rank, addresses, gpus: 0, env: {} }),
         PATH: process.env['PATH'],
         HOME: dir,
         LANG: 'C.UTF-8',

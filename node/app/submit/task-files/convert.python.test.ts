@@ -45,7 +45,7 @@ async function run(task: Conversion, job: { command: string[]; env: object } = r
       const cwd = `${task.file}.${rank}`
       mkdirSync(cwd)
       writeFileSync(join(cwd, 'job.sh'), readFileSync(task.file))
-      const ranks = rankVariables({ rank, addresses, gpus: 2, isShared: true, env: {} })
+      const ranks = rankVariables({ rank, addresses, gpus: 2, env: {} })
       const env = { ...ranks, ...job.env, HOME: cwd, PYTHONPATH: join(CODE_FOLDER, 'node/python') }
       return await execa(shell, args, { cwd, env, stdin: 'ignore', reject: false, timeout: 120_000 })
     })

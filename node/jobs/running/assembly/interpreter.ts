@@ -5,7 +5,7 @@ import { LOOKUP_TIMEOUT_MS, MAX_PEERS_WITHOUT_ADVERT } from '../../../network/in
 import { PriceInquiries } from '../../prices/inquiries.ts'
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { Message, PeerId, Signed } from '../../../../protocol/messages/messages.ts'
-import { beginsPayment, type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
+import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import type { PoolAction } from '../../../../protocol/pool/types.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
@@ -21,7 +21,6 @@ import type { Records } from './records.ts'
 import { LateMessages } from '../late-messages.ts'
 import { Waiters } from '../waiters.ts'
 import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
-import type { Store } from '../../../core/store/store.ts'
 import type { Wallet } from '../../wallet/wallet.ts'
 
 /**
@@ -92,7 +91,7 @@ export function runProtocol(
     sign,
     verify,
     onOthersAnswer: (from) => twins.recordUnsolicitedReply(from),
-    journal: parts.trail.guard(journalOf(store), link.stateOf),
+    journal: parts.trail.guard(store.journal, link.stateOf),
     network: parts.deputyPass?.precede(p2p) ?? p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => dispatchTransferEffect(effect, parts) },
@@ -121,16 +120,6 @@ export function runProtocol(
 }
 
 export type RunningProtocol = ReturnType<typeof runProtocol>
-
-function journalOf({ journal, paidStamp }: Store) {
-  return {
-    get seq(): number {
-      return journal.seq
-    },
-    append: (records: readonly unknown[]): Promise<void> =>
-      journal.append(records, (records as readonly PeerRecord[]).some(beginsPayment) ? [paidStamp] : [])
-  }
-}
 
 /**
  * Connected peers that are not banned. Those with earlier jobs in common, as recorded in the reputation ledger

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { SwarmNode } from '../../node.ts'
-import { needs, TestNetwork, unit } from '../_network.ts'
+import { needs, TestNetwork } from '../_network.ts'
 import { forgotten, markers, partsOf, search } from './_markers.ts'
 
 const ONE = { ...needs, nodes: 1 }
@@ -98,21 +98,6 @@ test('a provider deletes a --forget job by itself when the retention ends', asyn
   await network.crash('a')
   await happened(await network.start('a', 'provider'), 'deletion:done')
   t.deepEqual(await search(join(network.dir, 'a'), planted), {})
-})
-
-test('a provider that does not confirm deletion gets no Award for a --forget job', async (t) => {
-  const network = await TestNetwork.create(t, { program: async () => 0 })
-  const versions = { swarm: '0.2.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
-  const old = await network.start('old', 'provider', { settings: { units: [unit], diskMib: 1000, versions } })
-  const anna = await network.start('anna', 'requester')
-  await anna.wait((await anna.submit(await network.submission(undefined, { needs: ONE }))).job)
-  const { job } = await anna.submit(await network.submission(undefined, { needs: { ...ONE, forget: true }, waitMs: 0 }))
-  t.like((await anna.wait(job)).funnel?.refusals, [{ code: 'forget' }])
-  t.false(
-    partsOf(old)
-      .events.recent({ job })
-      .some((event) => event['type'] === 'award')
-  )
 })
 
 test('a node deletes a job that it ran for itself', async (t) => {

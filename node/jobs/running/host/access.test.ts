@@ -62,7 +62,7 @@ test('a provider gives logs, locks and results only to those whose role needs th
 test('a lease saves checkpoints, deletes its data or defers Ray only if its job asks for that', (t) => {
   const { state } = running()
   const row = state.table.leases[`${JOB}/1`]!
-  const off = { isElastic: false, forgets: false, hasSetup: false, isPerNode: false, mayDeferRay: false }
+  const off = { isElastic: false, forgets: false, hasSetup: false, isPerNode: false }
   const plain = {
     ...off,
     isReplacement: false,
@@ -75,8 +75,11 @@ test('a lease saves checkpoints, deletes its data or defers Ray only if its job 
     [{}, {}, {}],
     [{}, { minNodes: 1, perNode: true }, { isElastic: true, isPerNode: true }],
     [{ forget: true, features: [Feature.setup] }, {}, { forgets: true, hasSetup: true }],
-    [{ rayOnDemand: true, nodes: 1, minNodes: 1 }, {}, { mayDeferRay: true }],
-    [{ rayOnDemand: true, nodes: 2, minNodes: 0 }, {}, { mayDeferRay: true }],
+    [{ rayOnDemand: true, nodes: 1, minNodes: 1 }, {}, { defersRay: true }],
+    [{ rayOnDemand: true, nodes: 2, minNodes: 0 }, {}, { defersRay: true }],
+    [{ rayOnDemand: true, nodes: 2, minNodes: 1, perNode: true }, {}, { defersRay: true }],
+    // Members can join these two while they run.
+    [{ rayOnDemand: true, nodes: 2, minNodes: 1, perNode: true, sync: 'local' }, {}, { sync: { mode: 'local' } }],
     [{ rayOnDemand: true, nodes: 2, minNodes: 1 }, {}, {}]
   ]) {
     const leases = { 'job/1': { ...row, needs: { ...row.needs, ...needs }, commit: { ...row.commit, ...commit } } }

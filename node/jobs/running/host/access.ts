@@ -3,7 +3,6 @@
  * lease's `commit` is the message that lists the job's members and terms. Its `driver` is the job's lead.
  */
 import { Feature } from '../../../../protocol/fit/features.ts'
-import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
@@ -12,15 +11,9 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
-import { addsWorkers, isOriginal, replacementNumber } from '../../../../protocol/messages/roster.ts'
+import { addsWorkers, replacementNumber, survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
 import { gpusByRank } from '../../../../protocol/fit/total.ts'
-
-/**
- * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Nodes of release 0.2.0 do
- * not, but they report their version as 0.1.0.
- */
-const RANK_VARIABLES_SINCE = '0.2'
 
 const STATES_WITH_MEMBERS: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 
@@ -82,11 +75,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   }
   const replacement = replacementNumber(commit?.members ?? [], self)
   const isElastic = (commit?.minNodes ?? 0) > 0
-  const allMembersHave = (feature: Feature, members = commit?.members): boolean =>
-    members?.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
-  // Whether Ray may be started on demand. Not for elastic multi-node jobs: a replacement member would have to find out
-  // whether Ray is running, and may be an older provider.
-  const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes) && !addsWorkers(needs)
+  // A member that joins a running attempt could not learn whether Ray has been started. A restart begins without it.
+  const hasFixedMembers = !addsWorkers(needs) && !survivesLosses(needs)
   const isAdded = replacement > 0 && addsWorkers(needs)
   return {
     requester,
@@ -119,14 +109,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     range: needs.maxNodes ? { minNodes: needs.nodes, maxNodes: needs.maxNodes } : undefined,
     absent: commit?.amendment?.lost.map(({ peer }) => peer),
     refusesAttach: state.provider.live.settings?.attach === false,
-    joinsTrainings:
-      commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, RANK_VARIABLES_SINCE)) === true,
-    buildsSources: allMembersHave(Feature.sourceBuilds),
-    mayDeferRay,
-    defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
-    hasLeadFiles: allMembersHave(Feature.leadFiles),
-    hasJointBackups: allMembersHave(Feature.jointBackups, commit?.members.filter(isOriginal)),
-    packsBackups: commit?.terms.packsBackups,
+    buildsSources: commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.sourceBuilds)),
+    defersRay: needs.rayOnDemand === true && hasFixedMembers,
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

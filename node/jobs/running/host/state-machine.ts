@@ -36,7 +36,7 @@ export function configuredOptions(config: Config): Omit<PeerStateMachineOptions,
   return {
     maxRestarts: config.restarts,
     // In the open network, a provider earns reputation only for lease intervals that it signed (UnitTime messages),
-    // which double-lease proofs need. Older nodes do not sign them, but they cannot join the open network.
+    // which double-lease proofs need.
     onlyProved: config.network === OPEN_NETWORK,
     terms: { ...termsOf(config), resultBytes: maxResultBytes(config) }
   }

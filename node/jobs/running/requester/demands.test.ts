@@ -129,15 +129,15 @@ test('shared directories need a feature only across providers', async (t) => {
   t.deepEqual([await features(2, ['out']), await features(1, ['out']), await features(2, [])], [['shared'], [], []])
 })
 
-test('another Ray is first asked of providers that install one, and then as older providers expect', async (t) => {
+test('providers are asked to install another Ray, unless it is too old to run a cluster', async (t) => {
   const asked = async (job: Partial<JobSubmission>) =>
     (await demands(t, job)).all.map(({ needs }) => [needs.ray, needs.features ?? [], needs.requirements !== ''])
   const installed = ['', ['other-ray'], true]
   t.deepEqual(await asked({ needs: { ...needs, ray: '2.56.1' } }), [installed])
   t.deepEqual(await asked({ needs: { ...needs, ray: '' }, requirementsText: 'ray==2.56.1' }), [installed])
-  t.deepEqual(await asked({ needs: { ...needs, ray: '2.60.1' } }), [installed, ['2.60.1', [], true]])
+  t.deepEqual(await asked({ needs: { ...needs, ray: '2.60.1' } }), [installed])
   const packages = { text: 'ray\n# swarm: the project declares ray==2.56.1\n' }
-  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, packages }), [installed, ['', [], true]])
+  t.deepEqual(await asked({ needs: { ...needs, ray: '' }, packages }), [installed])
   const conda = { text: '', conda: {} } as NonNullable<JobSubmission['packages']>
   await t.throwsAsync(asked({ needs: { ...needs, ray: '2.53' }, packages: conda }), { message: /remove --ray 2\.53/ })
   t.deepEqual(await asked({ needs: { ...needs, ray: '2.49.1' } }), [['2.49.1', [], false]])

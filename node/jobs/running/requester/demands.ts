@@ -47,7 +47,6 @@ import { withImageCuda } from './image-cuda.ts'
 import { imageNeed, packagesNeed } from './image-demands.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
-import { isUrl } from '../../../files/buckets/address.ts'
 import { localDirOf } from '../../ray-hints.ts'
 import { mayBeMultiNode } from '../../fields/size.ts'
 
@@ -168,10 +167,7 @@ export interface PackedParts {
   pypiCandidates?: PackedParts['candidates'] | undefined
 }
 
-/**
- * Requires MPI support if the job runs MPI on several providers. On an older provider, `mpirun` would silently run on
- * that provider alone.
- */
+/** Requires MPI support if the job runs MPI on several providers. Without it, all ranks would run on one of them. */
 function withMpi({ needs, command, env, ...job }: JobSubmission): JobSubmission['needs'] {
   const dir = localDirOf(job)
   const spansProviders =
@@ -188,18 +184,12 @@ function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmissio
   return mayBeMultiNode(needs) && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
-/** An older provider would start the program in `/work`, which is the root of a repository. */
-function withStartDir(needs: JobSubmission['needs'], { inPlace, repository }: JobSubmission): JobSubmission['needs'] {
-  if (inPlace === true) return withFeature(needs, Feature.inPlace)
-  return repository?.subdir ? withFeature(needs, Feature.subdir) : needs
+function withInPlace(needs: JobSubmission['needs'], { inPlace }: JobSubmission): JobSubmission['needs'] {
+  return inPlace === true ? withFeature(needs, Feature.inPlace) : needs
 }
 
 function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {
   return data.some(({ placeIn }) => placeIn !== undefined) ? withFeature(needs, Feature.include) : needs
-}
-
-function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
-  return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
 /** Whether the requested Ray version differs from the one that providers have preinstalled. */
@@ -207,13 +197,9 @@ function mustInstallRay({ ray }: Pick<Requirements, 'ray'>): boolean {
   return !satisfiesMinor(ray, RAY_VERSION)
 }
 
-/**
- * Prefers providers that can install another Ray version. Falls back to older providers if their preinstalled Ray is
- * acceptable.
- */
-function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
-  const installingRay = { ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }
-  return mustInstallRay(demands.needs) ? [installingRay] : [installingRay, demands]
+/** The job's own Ray runs its cluster, so the provider's version does not matter. */
+function withOtherRay(demands: Demands): Demands {
+  return { ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }
 }
 
 /** The directory of Swarm's engines. Stored services name it, so it does not move. */
@@ -232,7 +218,7 @@ export function alternativesOf(submission: JobSubmission, parts: PackedParts, se
     const [{ packed }] = candidates
     if (packed === undefined || needs.gpus === undefined) return []
     if (!mayNeedPtx(needs.gpus, packed.cuda) || usesSwarmEngine(submission)) return []
-    // Any `minCuda` waives the rule for PTX, also at providers with 0.7.0, which derive it from the lock.
+    // Any `minCuda` waives the rule for PTX.
     const waived = { ...submission, needs: { ...needs, gpus: { ...needs.gpus, minCuda: '0' } } }
     const choices = demandsOf(waived, { ...parts, candidates }, self)
     return [{ concessions: { ...concessions, driverBelow: VLLM_PTX.driver }, choices }]
@@ -254,8 +240,8 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needsForUpload = withStartDir(withPlaced(withMpi(submission), submission), submission)
-  const needs = withShared(withVolumeFeature(withUrls(needsForUpload, data), submission), submission)
+  const needsForUpload = withInPlace(withPlaced(withMpi(submission), submission), submission)
+  const needs = withShared(withVolumeFeature(needsForUpload, submission), submission)
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
     ...needs,
@@ -274,7 +260,7 @@ export function demandsOf(
       needs: { ...commonNeeds(image.list.digest), ...imageNeeds },
       ...omitUndefined({ driverReason })
     }
-    return wantsOtherRay('', needs.ray) ? withOtherRay(imageDemands) : [imageDemands]
+    return [wantsOtherRay('', needs.ray) ? withOtherRay(imageDemands) : imageDemands]
   }
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
@@ -302,11 +288,11 @@ export function demandsOf(
   const canDropPackages = isOptional === true && submission.requirements === undefined && !mustInstallRay(needs)
   const fallbackCandidates = canDropPackages && first.packed !== undefined ? candidates : []
   const [best, ...rest] = withConda([demands(first), ...others.map(demands)], conda)
-  const withRay = (each: Demands): [Demands, ...Demands[]] =>
-    first.packed?.hasOtherRay === true && !needsConda(each.needs) ? withOtherRay(each) : [each]
+  const withRay = (each: Demands): Demands =>
+    first.packed?.hasOtherRay === true && !needsConda(each.needs) ? withOtherRay(each) : each
   return [
-    ...withRay(best),
-    ...rest.flatMap(withRay),
+    withRay(best),
+    ...rest.map(withRay),
     ...fallbackCandidates.map(
       (candidate): Demands => ({ ...demands({ ...candidate, packed: undefined }), withoutPackages: true })
     )

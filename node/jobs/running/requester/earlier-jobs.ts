@@ -18,7 +18,6 @@ import { type JobRecord, LOG_NAME, onlyInBucket, isSingleOutput } from '../../..
 import { isWithin, pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
-import { byFormerName } from '../../job-name.ts'
 import { isMapWorker } from '../../parent.ts'
 import { jobNamed } from '../../snapshot.ts'
 import { unfinishedAmong } from '../../unfinished.ts'
@@ -66,9 +65,6 @@ export class EarlierJobs {
       return jobs.some((view, at) => isMapWorker(view) && (at === 0 || view.phase !== JobPhase.ended))
     })
     const [latest] = (await this.#options.listJobs({ ...query, limit: 1 })).jobs
-    const search = async () => (await this.#options.listJobs({ text: jobRef, plans: false })).jobs
-    const renamed = await byFormerName(jobRef, latest, search)
-    if (renamed !== undefined) return renamed.job
     if (latest?.dryRun !== true) return latest?.job
     // The end of a dry run must neither start nor stop the jobs that wait for its name.
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job

@@ -122,7 +122,7 @@ function committedMembers({ members }: JobView): JobMember[] {
 
 /**
  * Reconstructs from the event log the network paths between the members of each attempt. `untold` lists the members
- * that did not report their paths.
+ * for which a stored log says that they reported none.
  * @param latest the current paths of the running attempt
  */
 export function jobNetwork(events: readonly LogEvent[], latest: JobNetwork['paths'] = []): JobNetwork {

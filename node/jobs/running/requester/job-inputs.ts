@@ -61,7 +61,7 @@ export function earlierSubmission({ view, record }: FoundJob): EarlierSubmission
   if (record?.recipe === undefined)
     throw new NodeError(
       NodeErrorCode.jobUnknown,
-      `this node does not know the flags of ${job}: it is from an older version, or was not submitted by \`swarm run\``
+      `this node does not know the flags of ${job}: it was not submitted by \`swarm run\`, or they were not recorded`
     )
   const { recipe, archive, variables = [], data = [], image, inputs } = record
   return {

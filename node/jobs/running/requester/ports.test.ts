@@ -60,7 +60,6 @@ test('if the job has started again elsewhere, the connection goes there', async 
 
 test('what cannot work is said at once, and silence after its time', async (t) => {
   const reasons = [
-    [TransferErrorCode.badRequest, /fir runs a version of Swarm that does not support attaching/],
     [TransferErrorCode.gone, /nothing is listening on port 8888 of the job on fir/],
     [TransferErrorCode.noAttach, /fir does not allow attaching to .*--no-attach/]
   ] as const

@@ -144,8 +144,6 @@ function whyNotAttached(error: unknown, job: string, name: string): string {
 export function explainRefusal(error: unknown, provider: string): string | undefined {
   if (!(error instanceof TransferError)) return undefined
   switch (error.code) {
-    case TransferErrorCode.badRequest:
-      return `${provider} runs a version of Swarm that does not support attaching to running jobs; its owner must update it`
     case TransferErrorCode.noAttach:
       return `${provider} does not allow attaching to running jobs: its owner disabled it (--no-attach)`
     case TransferErrorCode.busy:

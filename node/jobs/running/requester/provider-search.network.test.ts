@@ -10,6 +10,7 @@ import { pinJob } from '../../snapshot.ts'
 import { writeProgram } from '../../../files/images/file/_builder.ts'
 import type { JobFunnel, JobSubmission } from '../../job.ts'
 import { needs, TestNetwork, unit } from '../_network.ts'
+import { swarmVersion } from '../../../core/installation.ts'
 
 test('the funnel counts providers with other GPUs, in other regions and paused ones, but no mere requester', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
@@ -35,7 +36,7 @@ test('the funnel counts providers with other GPUs, in other regions and paused o
 
 test.serial('a Dockerfile is built for the architecture of the providers that the node finds', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
-  const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'arm64', images: true }
+  const versions = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'arm64', images: true }
   await network.start('one', 'provider', { settings: { units: [unit], diskMib: 10_000, versions } })
   const requester = await network.start('asker', 'requester')
   const submission = await network.submission(undefined, { needs: { ...needs, nodes: 1 }, waitMs: 60_000 })
@@ -57,7 +58,7 @@ test('jobs and workloads get the arm64 variant of an image only if no x86-64 pro
   const image = registry.push('both', arm, x64)
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const provide = async (arch: string, cpus: number) => {
-    const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch, images: true }
+    const versions = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch, images: true }
     return await network.start(arch, 'provider', {
       settings: { units: [{ ...unit, cpus }], diskMib: 10_000, versions }
     })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { GRACE_MS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import type { Alternative, AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
+import type { AudienceRule, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
@@ -32,7 +32,7 @@ import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
-import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
+import { encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
@@ -190,7 +190,6 @@ async function packAndStore(
       ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
-    const variables = envOf(submission)
     const record = {
       job,
       output,
@@ -205,7 +204,6 @@ async function packAndStore(
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
       ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
       ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
-      ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
       ...omitUndefined({ packageChanges: submission.packages?.changes, localChanges: submission.local?.changes }),
@@ -214,23 +212,21 @@ async function packAndStore(
       unpacked: []
     }
     await lineage.track(record)
-    await files.create(record, variables, notify)
+    await files.create(record, envOf(submission), notify)
     return {
       job,
       trace,
       archive: { ...blob, files: count, ...notes, ...(warnings.length > 0 && { uploadWarnings: warnings }) },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
-      spec: withAudienceRules(
-        {
-          ...specOf(
-            submission,
-            { archive: blob, archiveSketch, groupList, data, image, packages, candidates, pypiCandidates },
-            self
-          ),
-          ...volumes
-        },
-        only
-      ),
+      spec: {
+        ...specOf(
+          submission,
+          { archive: blob, archiveSketch, groupList, data, image, packages, candidates, pypiCandidates },
+          self
+        ),
+        ...volumes,
+        ...(only.length > 0 && { only })
+      },
       ...omitUndefined({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {
@@ -294,8 +290,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       subdir,
       localMounts: localMountsOf(submission),
       marksStderr,
-      pathVariables: pathVariablesOf(submission),
-      readsLogGaps: true
+      pathVariables: pathVariablesOf(submission)
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }
@@ -311,7 +306,7 @@ function declarationsOf({ declared, packages, project }: JobSubmission): Declara
   return (declared ?? conda ?? project ?? known[0]) === undefined ? undefined : { ...declared, known }
 }
 
-/** A strict job needs providers that verify its packages, and never falls back to running without them. */
+/** A strict job fails if its packages differ from its project's, so it never falls back to running without them. */
 function withStrict(submission: JobSubmission): JobSubmission {
   const { strict, needs, packages } = submission
   if (strict !== true) return submission
@@ -392,27 +387,6 @@ function outlastsSilence({ origin, command }: JobSubmission): boolean {
 
 function isTrialOrReplica({ origin }: { origin?: JobSubmission['origin'] }): boolean {
   return origin?.isReplica === true || origin?.study !== undefined
-}
-
-/**
- * Adds the rules that restrict the job's providers to a spec. A multi-node job then also requires `relayCommit`, which
- * hides its content from relays, because its tunnels may pass through a relay that the rules exclude.
- */
-function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
-  if (only.length === 0) return spec
-  if (!mayBeMultiNode(spec.needs)) return { ...spec, only }
-  const withRelayCommit = <D extends Demands>(demands: D): D => ({
-    ...demands,
-    needs: { ...demands.needs, relayCommit: true }
-  })
-  const otherwise = spec.otherwise?.map(withRelayCommit)
-  const alternatives = spec.alternatives?.map(
-    ({ concessions, choices: [first, ...rest] }): Alternative => ({
-      concessions,
-      choices: [withRelayCommit(first), ...rest.map(withRelayCommit)]
-    })
-  )
-  return { ...withRelayCommit(spec), only, ...omitUndefined({ otherwise, alternatives }) }
 }
 
 function submittedPackages({ list }: PinnedPackages): SubmittedPackages {

@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { crc32 } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
-import { Feature } from '../../../../protocol/fit/features.ts'
 import { scratch } from '../../../files/data/_sets.ts'
 import { emptyStore } from '../../../files/storage/_checkpoints.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
@@ -20,7 +19,7 @@ interface Row {
   /** What a lost worker had saved, and where it was adding files. */
   lost?: { saved: string[]; active?: string[] }
   /** The features of a lead that has no backup. */
-  withoutBackup?: string[]
+  withoutBackup?: true
   acceptsLoss?: true
   expected: { files?: string[]; isComplete: boolean; dropped?: string[]; appendedTo?: string[] }
 }
@@ -102,14 +101,8 @@ const ROWS: Record<string, Row> = {
   'the lead has deleted the backup of a lost worker': {
     lead: { files: ['out/3'] },
     lost: { saved: [] },
-    withoutBackup: [Feature.jointBackups],
+    withoutBackup: true,
     expected: { isComplete: false, dropped: ['lost'] }
-  },
-  'an older lead has no backup of a job that wrote nothing': {
-    lead: {},
-    lost: { saved: [] },
-    withoutBackup: [],
-    expected: { isComplete: true, dropped: ['lost'] }
   }
 }
 
@@ -147,12 +140,11 @@ for (const [title, { lead, other, lost, withoutBackup, acceptsLoss, expected }] 
     const unpacked = [...(other ? [unpack(output, 'other', other)] : []), unpack(output, 'lead', lead)]
     let record = { output, unpacked, acceptsLoss } as JobRecord
     const members = ['lead', 'other', 'lost'].map((peer) => ({ peer, name: peer }))
-    const commit = { members: [{ peer: 'lead', grant: { body: { versions: { features: withoutBackup } } } }] }
     const job = {
       attempt: 2,
       restarts: 1,
       spec: { needs: { minNodes: 1 } },
-      gangs: { 2: { driver: 'lead', head: 'lead', members, commit, lost: lost && { lost: {} } } },
+      gangs: { 2: { driver: 'lead', head: 'lead', members, lost: lost && { lost: {} } } },
       result: { outcome: { cause: 'succeeded' }, outputs: unpacked }
     }
     const reconciler = new Reconciler({

@@ -2,7 +2,6 @@
  * Completes the downloaded result of a job that has restarted or lost a worker: each file is there once, a lost worker's
  * backup is added, and a known loss makes the result incomplete.
  */
-import { Feature } from '../../../../protocol/fit/features.ts'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { restartsOf } from '../../../../protocol/requester/losses.ts'
@@ -138,11 +137,6 @@ export class Reconciler {
       const row = { ...empty, folder, sizeBytes, missing, reason: lossText(!missing, loss) }
       return { row, replaced: backup.replaced, lacksResults: loss?.hasResults === true }
     }
-    const failed = (reason: string, lacksResults: boolean): Recovery => ({
-      row: { ...empty, reason },
-      replaced: [],
-      lacksResults
-    })
     const signal = AbortSignal.any([stopping, AbortSignal.timeout(BACKUP_TIMEOUT_MS)])
     const holder = gangOf(job)?.head ?? self
     const address = {
@@ -157,25 +151,18 @@ export class Reconciler {
     for (let tries = 1; ; tries++)
       try {
         const recovery = await withBackup(saved, address, unpack)
-        if (recovery === undefined && alwaysHasBackup(job)) throw new Error('the lead no longer has them')
-        return recovery ?? failed(lossText(false), false)
+        // The lead lacks a backup only if it has been deleted.
+        if (recovery === undefined) throw new Error('the lead no longer has them')
+        return recovery
       } catch (error) {
         stopping.throwIfAborted()
         if (isTransient(error) && tries < MAX_TRIES) await pause(RETRY_MS, stopping)
-        else
-          return failed(
-            `the job continued without it, and its backed-up files cannot be downloaded: ${(error as Error).message}`,
-            true
-          )
+        else {
+          const reason = `the job continued without it, and its backed-up files cannot be downloaded: ${(error as Error).message}`
+          return { row: { ...empty, reason }, replaced: [], lacksResults: true }
+        }
       }
   }
-}
-
-/** An older lead has no backup of a job that wrote nothing. A newer one lacks it only if it has been deleted. */
-function alwaysHasBackup(job: Job): boolean {
-  const gang = gangOf(job)
-  const head = gang?.commit?.members.find(({ peer }) => peer === gang.head)
-  return head?.grant.body.versions.features?.includes(Feature.jointBackups) === true
 }
 
 function lossText(hasBackup: boolean, loss?: Loss): string {

@@ -5,10 +5,7 @@
 import * as z from 'zod'
 import { tryParseJson } from '../../../core/text/json.ts'
 
-/**
- * Older providers pass the variable on to the program, also nested in another variable, and Linux limits each to 128
- * KiB.
- */
+/** The check gets them in a variable, also nested in another variable, and Linux limits each to 128 KiB. */
 const MAX_BYTES = 64_000
 
 export const LOST_CONDA = 'wheels instead of the conda environment, without its own Python, programs and variables'

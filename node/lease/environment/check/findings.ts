@@ -3,7 +3,9 @@
  * project's requirements.
  */
 import * as z from 'zod'
+import { ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { STRICT_FAILURE } from '../../../files/transfer/log-notes.ts'
+import { LayerError, LayerErrorCode } from '../errors.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { acceptsPython } from '../project/platforms.ts'
 import type { Declarations } from './declarations.ts'
@@ -20,7 +22,7 @@ export type Findings = z.infer<typeof Findings>
 
 export const NO_PROJECT = 'the project itself is not installed'
 
-/** Providers truncate an outcome's detail to 1,000 characters. */
+/** Providers truncate an outcome's detail and its diagnosis to 1,000 characters. */
 const MAX_LISTED_CHARS = 850
 
 /** @param installsProject whether the job was supposed to install its working directory as a package */
@@ -42,13 +44,17 @@ function pythonDifference({ python = [], computed, overridden }: Declarations, f
 }
 
 /**
- * Builds the failure detail of a strict job, which fails if its environment differs from the declared one. It includes
- * the differences, since members other than the lead have no other way to report them.
+ * The failure of a strict job, whose environment differs from the declared one. It includes the differences, since
+ * members other than the lead have no other way to report them.
  */
-export function strictDetail(differences: readonly string[]): string {
-  const all = differences.map((each) => each.replaceAll('; ', ', '))
+export function strictError(all: readonly string[]): LayerError {
   const firstOverLimit = all.findIndex((_, at) => all.slice(0, at + 1).join('; ').length > MAX_LISTED_CHARS)
-  return STRICT_FAILURE + truncateDifferences(all, firstOverLimit < 0 ? all.length : firstOverLimit).join('; ')
+  const differences = truncateDifferences(all, firstOverLimit < 0 ? all.length : firstOverLimit)
+  return new LayerError(LayerErrorCode.failed, STRICT_FAILURE + differences.join('; '), {
+    isFinal: true,
+    reasonCode: ReasonCode.strict,
+    diagnosis: { differences }
+  })
 }
 
 export function truncateDifferences(differences: readonly string[], limit: number): string[] {

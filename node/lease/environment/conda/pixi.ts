@@ -77,7 +77,7 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   if (addedPipLines.length > 0 && python === undefined) throw new Error('it has no Python for the packages of --with')
   return {
     lock: { path: relative(dir, path), python },
-    // An older node ignores `lock`. This unsatisfiable spec makes it fail instead of creating an empty environment.
+    // Unused with `lock`. Reruns compare it, so another value would repeat finished maps and steps.
     specs: ['pixi.lock <0,>0'],
     pip: [...new Set([...addedPipLines, ...indexOptions])],
     variables: {},

@@ -97,7 +97,7 @@ function missingPackageError(
   if (isSource)
     return new LayerError(
       LayerErrorCode.sourceOnly,
-      `${location}: only a source distribution exists, and not all providers of this job can build it: choose a version that has a wheel, or providers with a newer Swarm and one CPU architecture`
+      `${location}: only a source distribution exists, and not all providers of this job can build it: choose a version that has a wheel, or providers that allow builds and have one CPU architecture`
     )
   const newest = versions.slice(-MAX_VERSIONS).toReversed()
   const reason =

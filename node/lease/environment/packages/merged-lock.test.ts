@@ -23,6 +23,6 @@ test('a lock for several architectures has all wheels of a package, and markers 
     `torch==2.8 ; platform_machine == "aarch64" --hash=sha256:${B}`,
     `torch==2.9 ; platform_machine == "x86_64" --hash=sha256:${A}`
   ])
-  t.is(parseLock(text).length, 5, 'older versions read it too')
+  t.is(parseLock(text).length, 5)
   t.is(architectureOf('constructor'), undefined)
 })

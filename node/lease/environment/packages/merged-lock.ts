@@ -21,7 +21,7 @@ export function architectureOf(arch: string): Architecture | undefined {
 
 /**
  * Merges locks, keyed by architecture name. A package that has the same version everywhere gets one entry with all
- * hashes. Other packages get a `platform_machine` marker, which every version of Swarm understands.
+ * hashes. Other packages get a `platform_machine` marker.
  */
 export function mergeLocks(locks: ReadonlyMap<string, readonly LockEntry[]>): LockEntry[] {
   const allEntries = [...locks].flatMap(([architecture, lock]) => lock.map((entry) => ({ architecture, entry })))

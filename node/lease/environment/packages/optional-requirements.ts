@@ -1,9 +1,6 @@
 /**
  * Encodes a project's auto-detected packages in a job's requirements file. Metadata for providers (`Terms`) goes in
  * comment lines. Some packages are bound to a specific source, and must never come from a provider's default index.
- * Version 0.3.0 providers ignore the comments and are still safe: they change no line before `start`, and find no file
- * with the hash `NO_FILE`. They do not check the hash of a package that is already installed, so each such line is
- * paired with an unsatisfiable constraint, which newer providers drop.
  */
 import * as z from 'zod'
 import type { Digest } from '../../../../protocol/messages/messages.ts'

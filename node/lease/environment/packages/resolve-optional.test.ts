@@ -85,7 +85,7 @@ test('a package that the program needs fails the job by name, also through a dep
 test('a package of another index is installed only with its hash, or by a provider that has that index', async (t) => {
   const lab = (hash: string, needed = ['lab'], source: object = { pinned: indexId(LAB) }): string =>
     project({ needed, sources: [{ lines: 1, ...source }] }, `lab==1 --hash=sha256:${hash}`, 'tqdm')
-  t.is(optionalRequirementsIn(lab(A))?.start, 3, 'providers of 0.3.0 change no line before this one')
+  t.is(optionalRequirementsIn(lab(A))?.start, 3, 'the lines before this one are bound to their source')
   t.deepEqual((await resolve(lab(A))).changes, [])
   const other = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
   for (const [hash, problems] of [

@@ -106,7 +106,7 @@ function linesOf(
   return requirementLines.flatMap((each): Line | Line[] => {
     if (each.file !== undefined || each.line >= optional.start) return { ...each, kind: 'open' }
     if (each.line < optional.first) return { ...each, kind: 'named' }
-    // A constraint in this section exists only for providers of version 0.3.0, so drop it.
+    // The only constraints in this section are the placeholders of `sourceBoundLines`.
     if (each.isConstraint === true) return []
     const found = sources.find((source) => each.line < source.end)?.found
     if (found === undefined) return { ...each, kind: 'exact', isBound: true }

@@ -263,7 +263,7 @@ function rayComments(
 
 function suppliedTerms(all: readonly DeclaredPackage[], isNeeded: (each: DeclaredPackage) => boolean): Terms {
   const supplied = all.flatMap((each) => (each.supplied ? { ...each.supplied, isNeeded: isNeeded(each) } : []))
-  // A package from a private index has no `problem`, since an older provider that uses that index can still install it.
+  // A package from a private index has no `problem`, since a provider that uses that index can still install it.
   return { supplied, needsBuilds: all.some((each) => each.supplied && each.problem !== undefined && isNeeded(each)) }
 }
 
@@ -392,7 +392,7 @@ function sourceBoundLines(declared: DeclaredPackage): string[] {
   const isVerifiable =
     line.includes('--hash=') || Object.keys(indexes).length === 0 || pytorchOptions(indexes.pinned).length > 0
   const hashedLine = isVerifiable ? line : `${line} --hash=sha256:${NO_FILE}`
-  // A provider running Swarm 0.3.0 would use its preinstalled copy instead. The unsatisfiable constraint prevents that.
+  // Providers drop this constraint. Reruns compare the text, so without it they would repeat finished maps and steps.
   const mayUseBaseCopy = mayBeRebuild(declared) && pytorchOptions(indexes.pinned).length === 0
   return mayUseBaseCopy ? [hashedLine, `-c ${name}<0`] : [hashedLine]
 }

@@ -45,7 +45,7 @@ export interface StorageInfo {
 /** Lease state that its parts need, and that the state machine's effects do not carry. */
 export interface LeaseInfo {
   /** Whether all members can build source packages. */
-  buildsSources?: boolean
+  buildsSources?: boolean | undefined
   requester: PeerId
   /** The job's lead. */
   driver: PeerId | undefined
@@ -75,21 +75,11 @@ export interface LeaseInfo {
   absent?: readonly PeerId[] | undefined
   /** The owner has set `--no-attach`. */
   refusesAttach?: boolean
-  /** Whether all members set the variables that join their programs into one process group. Older versions do not. */
-  joinsTrainings?: boolean
   /** Whether the lease is past Started, and so billed. */
   isRunning?: boolean
   hasSetup?: boolean
   /** Whether the job allows Ray to start on demand. Known before the Commit. */
-  mayDeferRay?: boolean
-  /** Whether Ray starts on demand: the job allows it, and all members support it. */
   defersRay?: boolean
-  /** Whether all members have `Feature.leadFiles`. */
-  hasLeadFiles?: boolean
-  /** Whether all members with which the attempt began have `Feature.jointBackups`. */
-  hasJointBackups?: boolean
-  /** See `Terms`. */
-  packsBackups?: boolean | undefined
   /** The lease's time limit, counted from the Started message. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */
@@ -116,7 +106,7 @@ export interface LeaseInfo {
   wantsImage?: boolean
   /** Debian packages to add to the host's. Undefined if it needs none, and before the Commit. */
   packages?: Dataset | undefined
-  /** The largest result that the requester accepts. Older requesters do not send it. */
+  /** The largest result that the requester accepts. Undefined before the Commit. */
   resultBytes?: number | undefined
   /** The job's requirements file. Undefined if it has none, and before the Commit. */
   requirements?: Blob | undefined

@@ -293,16 +293,13 @@ export class LeaseEnvironment {
   #otherMembers(): { members?: WheelMembers } {
     const { self, client, effect, info } = this.#options
     const { job, attempt } = effect
-    const others = new Set(info()?.members)
-    others.delete(self)
-    if (others.size === 0) return {}
+    const others = info()?.members?.filter((peer) => peer !== self) ?? []
+    if (others.length === 0) return {}
     let holders: ReadonlyMap<Digest, PeerId[]> = new Map()
     return {
       members: {
         async offered(wheels, signal) {
-          holders = await client.wheelHolders({ job, attempt }, wheels, [...others], signal, (peer) =>
-            others.delete(peer)
-          )
+          holders = await client.wheelHolders({ job, attempt }, wheels, others, signal)
           return new Set(holders.keys())
         },
         async fetch(blob, file, signal) {

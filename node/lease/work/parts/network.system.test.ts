@@ -19,8 +19,12 @@ async function cut(homes: Homes, isCut: boolean): Promise<void> {
 }
 
 /** Makes a member at each home, and opens the tunnels between all of them. */
-async function gang(t: ExecutionContext, routers: Router[], options: { old?: number[]; isCut?: boolean } = {}) {
-  const { old = [], isCut = false } = options
+async function gang(
+  t: ExecutionContext,
+  routers: Router[],
+  options: { withoutProbes?: number[]; isCut?: boolean } = {}
+) {
+  const { withoutProbes = [], isCut = false } = options
   const homes = await Homes.create(t, routers)
   if (isCut) await cut(homes, true)
   const members = routers.map((_, home) => new HomeMember(homes, home))
@@ -30,7 +34,7 @@ async function gang(t: ExecutionContext, routers: Router[], options: { old?: num
         ...(routers[home] === 'hard' ? { udp: 'hard' } : {}),
         stunServers: [homes.stunServer],
         ...relayOf(homes, home),
-        isOld: old.includes(home)
+        lacksProbes: withoutProbes.includes(home)
       })
     )
   )
@@ -121,11 +125,17 @@ real(`${NEEDS} two members reach each other over IPv6 if IPv4 does not work betw
   await a.answers(20)
 })
 
-real(`${NEEDS} members of an older version are joined as before`, async (t) => {
-  const { members } = await gang(t, ['none', 'easy', 'none'], { old: [0, 1] })
-  const [old, oldHome, recent] = members as [HomeMember, HomeMember, HomeMember]
-  await Promise.all([old.up(recent), recent.up(old), oldHome.up(recent), recent.up(oldHome), old.up(oldHome)])
-  t.like(await recent.pair(old), { state: 'up', why: 'an older version, which does not answer pings' })
+real(`${NEEDS} members whose probe socket does not open are joined without probing`, async (t) => {
+  const { members } = await gang(t, ['none', 'easy', 'none'], { withoutProbes: [0, 1] })
+  const [silent, silentHome, probing] = members as [HomeMember, HomeMember, HomeMember]
+  await Promise.all([
+    silent.up(probing),
+    probing.up(silent),
+    silentHome.up(probing),
+    probing.up(silentHome),
+    silent.up(silentHome)
+  ])
+  t.like(await probing.pair(silent), { state: 'up', why: 'an older version, which does not answer pings' })
 })
 
 for (const [who, router] of [

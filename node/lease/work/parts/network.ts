@@ -237,10 +237,7 @@ export class LeaseNetwork {
     }
   }
 
-  /**
-   * Opens a socket for path probes on the tunnel's port. Without it, tunnels are opened without probing, as with older
-   * peers.
-   */
+  /** Opens a socket for path probes on the tunnel's port. Without it, tunnels are opened without probing. */
   async #openProbes(): Promise<void> {
     const { self, privileged, name, meshAddresses, natTraversal, signal } = this.#options
     const { isPublic = false } = meshAddresses()

@@ -59,7 +59,7 @@ function testProgram(
       members: ['other', 'me'].map((peer, rank) => ({ peer, name: '', rank, address: `100.64.0.${rank + 1}` })),
       peerAt: (address) => (address === '100.64.0.1' ? 'other' : undefined)
     },
-    info: () => ({ requester, driver: 'other', joinsTrainings: true }),
+    info: () => ({ requester, driver: 'other' }),
     isAheadOfRay: () => false,
     jobIdEnv: { SWARM_JOB: JOB, SWARM_TRACE: 'trace' },
     signal: new AbortController().signal,

@@ -2,14 +2,12 @@
  * Runs the program of a lease on this member, with its variables and its log. With `--per-node` the lead
  * (`info().driver`) also merges the logs of all members. `Driver` is Ray's term for the program's process.
  */
-import { appendFile, stat } from 'node:fs/promises'
+import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
-import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../protocol/messages/messages.ts'
-import { LOG_LIMIT_TEXT } from '../../../../protocol/limits.ts'
-import { WHOLE_LOG_BYTES } from '../../../core/text/log-gap.ts'
+import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { isStartupSafeEnv, type Driver, type DriverExit, type DriverOptions } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
@@ -226,21 +224,10 @@ export class LeaseProgram {
     this.#hasHandledStop = exit.hasHandledStop === true
     await this.#options.onExit?.()
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
-    const outcome = await this.#withLogLimit(outcomeOf(exit, peer))
+    const outcome = outcomeOf(exit, peer)
     this.#hasSucceeded = outcome.cause === EndCause.succeeded && !this.#options.signal.aborted
     emit('program:ended', { exitCode: outcome.exitCode, cause: outcome.cause, ...rank })
     return outcome
-  }
-
-  /** An older requester would pipe a shortened log as if it were the program's whole output. */
-  async #withLogLimit(outcome: Outcome): Promise<Outcome> {
-    const { marksStderr, readsLogGaps } = await this.fields()
-    if (outcome.cause !== EndCause.succeeded || !marksStderr || readsLogGaps) return outcome
-    const { programLog, rankLog } = this.#options.files
-    const logs = await Promise.all([programLog, rankLog].map((file) => stat(file).catch(() => ({ size: 0 }))))
-    if (logs.every(({ size }) => size <= WHOLE_LOG_BYTES)) return outcome
-    const detail = `its log ${LOG_LIMIT_TEXT} ${WHOLE_LOG_BYTES / 2 ** 20} MiB`
-    return { ...outcome, cause: EndCause.failed, exitCode: KILLED_EXIT_CODE, reasonCode: ReasonCode.logLimit, detail }
   }
 
   /** Does not wait for the exit, since a process that hangs in a GPU driver may survive SIGKILL. */
@@ -322,9 +309,9 @@ export class LeaseProgram {
     const { network, effect, info } = this.#options
     const gpus = effect.units.filter(isGpu).length
     const addresses = network.members.map(({ address }) => address)
-    const { joinsTrainings: isShared = false, sync, split, gpusByRank } = info() ?? {}
+    const { sync, split, gpusByRank } = info() ?? {}
     return {
-      ...rankVariables({ rank, addresses, gpus, gpusByRank, isShared, env, layers: split?.layers }),
+      ...rankVariables({ rank, addresses, gpus, gpusByRank, env, layers: split?.layers }),
       ...(sync && syncVariables(sync))
     }
   }

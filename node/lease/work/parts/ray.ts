@@ -57,16 +57,12 @@ export class LeaseRay {
 
   /**
    * Whether Ray starts only when the job needs it. All members reach the same decision, since it follows from the
-   * requester's Commit message.
+   * job's requirements.
    */
   get isOnDemand(): boolean {
-    return this.#mayBeOnDemand && this.#options.info()?.defersRay === true
-  }
-
-  get #mayBeOnDemand(): boolean {
     const { effect, info } = this.#options
-    const { mayDeferRay = false, wantsImage = false } = info() ?? {}
-    return mayDeferRay && effect.withoutRay !== true && !wantsImage && !this.mayBeOther
+    const { defersRay = false, wantsImage = false } = info() ?? {}
+    return defersRay && effect.withoutRay !== true && !wantsImage && !this.mayBeOther
   }
 
   /** Creates the sandbox with the limits of the leased units. A lease with a `slot` shares its unit with other jobs. */
@@ -85,7 +81,7 @@ export class LeaseRay {
       isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true,
       mayBeOtherRay: this.mayBeOther,
       // Only the Commit shows whether this member joins a running job.
-      mayBeOnDemand: this.#mayBeOnDemand || info()?.addsWorkers === true
+      mayBeOnDemand: this.isOnDemand || info()?.addsWorkers === true
     })
     if (slot !== undefined) this.#guardMemory(slot.memoryMib, limits.memoryMib)
   }
@@ -163,10 +159,10 @@ export class LeaseRay {
 
   #leadFiles(env: StartOptions['env']): StartOptions['leadFiles'] {
     const { self, network, info } = this.#options
-    const { hasLeadFiles = false, isPerNode = false, driver } = info() ?? {}
+    const { isPerNode = false, driver } = info() ?? {}
     const lead = network.members.find(({ peer }) => peer === driver)
     const isWanted = !network.isAlone && !isPerNode && env?.['SWARM_LEAD_FILES'] !== '0'
-    if (!isWanted || !hasLeadFiles || lead === undefined) return undefined
+    if (!isWanted || lead === undefined) return undefined
     return { host: lead.address, port: RayPort.leadFiles, isLead: driver === self }
   }
 

@@ -3,6 +3,8 @@ import test from 'ava'
 import type { SwarmEvent } from '../../../../protocol/effects.ts'
 import type { Report } from '../../../../protocol/inputs.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
+import { strictError } from '../../environment/check/findings.ts'
+import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
 import { RayError, RayErrorCode } from '../../runtime/errors.ts'
 import { LeaseReports } from './reports.ts'
 
@@ -39,6 +41,20 @@ test('reports contain lease and epoch, and after the first failure only `stopped
     { type: 'workFailed', ...of, cause: EndCause.preparing, detail: 'no route', lastLines: ['line 1', 'line 2'] },
     { type: 'stopped', ...of, output: undefined, log: undefined }
   ])
+})
+
+test('a failed installation is reported with its code, and with what it concerns', (t) => {
+  const missing = (message: string) => new LayerError(LayerErrorCode.missing, message)
+  for (const [error, expected] of [
+    [missing('no torch==2.13.0+cu126 in the index'), { reasonCode: 'packages', diagnosis: { isTorchBuild: true } }],
+    [missing('no torch==2.13.0 in the index'), { reasonCode: 'packages', diagnosis: undefined }],
+    [missing('no six in the index\nfetched torch==2.13.0+cu126'), { reasonCode: 'packages', diagnosis: undefined }],
+    [strictError(['no a', 'no b']), { reasonCode: 'strict', diagnosis: { differences: ['no a', 'no b'] } }]
+  ] as const) {
+    const { reports, sent } = testReports()
+    reports.fail(EndCause.environmentFailed, error)
+    t.like(sent, [expected])
+  }
 })
 
 test('once the work is to stop, only `stopped` is reported', (t) => {

@@ -1,8 +1,9 @@
 /** Reports the progress of a lease's work to the protocol state machine, and writes it to the event log. */
 import type { Effect, LeaseKey } from '../../../../protocol/effects.ts'
 import type { Report } from '../../../../protocol/inputs.ts'
-import { EndCause, type ReasonCode } from '../../../../protocol/messages/messages.ts'
+import { type Diagnosis, EndCause, type ReasonCode } from '../../../../protocol/messages/messages.ts'
 import type { Clock } from '../../../core/clock.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
 import { RayError, RayErrorCode } from '../../runtime/errors.ts'
 
@@ -92,10 +93,10 @@ export class LeaseReports {
   fail(defaultCause: EndCause, error: unknown): void {
     if (this.#isOver) return
     this.#failed = true
-    const { message, reasonCode } = error as Error & { reasonCode?: ReasonCode }
+    const { message, reasonCode, diagnosis } = error as Error & { reasonCode?: ReasonCode; diagnosis?: Diagnosis }
     const [detail = '', ...lastLines] = message.split('\n')
     const cause = (error instanceof RayError ? RAY_CAUSES[error.code] : undefined) ?? defaultCause
-    this.#post({ type: 'workFailed', cause, detail, ...(reasonCode && { reasonCode }), lastLines })
+    this.#post({ type: 'workFailed', cause, detail, ...omitUndefined({ reasonCode, diagnosis }), lastLines })
   }
 
   /** Reports a failure of `work`. */

@@ -97,17 +97,23 @@ function open(lines: object[], info: object = {}, attempt = 2) {
 }
 
 test('a later attempt of a restartable job restores its files, and its lead says what it found', async (t) => {
-  const older = { driver: 'other', hasLeadFiles: false, sync: { mode: 'local' } }
+  const syncLocal = { driver: 'other', sync: { mode: 'local' } }
   for (const [restored, info, attempt, log, settings] of [
     [
       'a.pt',
-      {},
+      { members: ['me'] },
       2,
       /resumes from its saved files: a.pt/,
       { member: { is_lead: true, is_resilient: false, peer: '' }, places: { has_ray_results: true } }
     ],
-    [null, { hasJointBackups: true }, 2, /could not be downloaded/, { member: { number: 1, peer: 'me' } }],
-    ['a.pt', older, 2, /^$/, { member: { is_lead: false, is_resilient: true }, places: { has_ray_results: false } }],
+    [null, {}, 2, /could not be downloaded/, { member: { number: 1, peer: 'me' } }],
+    [
+      'a.pt',
+      syncLocal,
+      2,
+      /^$/,
+      { member: { is_lead: false, is_resilient: true }, places: { has_ray_results: false } }
+    ],
     ['a.pt', { isElastic: false }, 2, /^$/, { member: undefined }],
     ['a.pt', {}, 1, /^$/, { member: undefined }]
   ] as const) {
@@ -119,14 +125,16 @@ test('a later attempt of a restartable job restores its files, and its lead says
   }
 })
 
+const ALONE = { members: ['me'] }
+
 test('files are saved before a stop, and after the end unless a signal may have cut a write short', async (t) => {
   for (const [info, signal, exitCode, hasHandledStop, orders] of [
     [{}, '', 0, false, 'begin flush stopping exited finish'],
     [{}, '', 1, false, 'begin flush stopping failed finish'],
     [{}, 'SIGTERM', 143, true, 'begin flush stopping failed finish'],
-    [{}, 'SIGTERM', 143, false, 'begin flush stopping SIGKILL finish'],
-    [{}, 'SIGKILL', 137, true, 'begin flush stopping SIGKILL finish'],
-    [{ hasJointBackups: true }, 'SIGTERM', 143, false, 'begin flush stopping killed finish'],
+    [ALONE, 'SIGTERM', 143, false, 'begin flush stopping SIGKILL finish'],
+    [ALONE, 'SIGKILL', 137, true, 'begin flush stopping SIGKILL finish'],
+    [{}, 'SIGTERM', 143, false, 'begin flush stopping killed finish'],
     [{ isReplacement: true }, '', 0, false, 'finish'],
     [{ isElastic: false }, '', 0, false, '']
   ] as const) {

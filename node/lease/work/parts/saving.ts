@@ -74,9 +74,9 @@ export class LeaseSaving {
 
   /** With `--sync local`, any rank may leave at any time, also the lead. */
   get #savesTogether(): boolean {
-    const { members = [], addsWorkers, hasJointBackups, sync } = this.#options.info() ?? {}
+    const { members = [], addsWorkers, sync } = this.#options.info() ?? {}
     const hasOthers = members.length > 1 || addsWorkers === true
-    return this.#isWanted && hasOthers && hasJointBackups === true && sync?.mode !== 'local'
+    return this.#isWanted && hasOthers && sync?.mode !== 'local'
   }
 
   /**
@@ -185,7 +185,7 @@ export class LeaseSaving {
   async #startSaver(): Promise<SandboxProcess> {
     const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver, sync, hasLeadFiles, addedIndex, isPerNode, packsBackups } = info() ?? {}
+    const { members = [], driver, sync, addedIndex, isPerNode } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const { leavesRayResults, projectPath, returnsOutside, ...folders } = resultFolders() ?? {}
@@ -197,15 +197,13 @@ export class LeaseSaving {
       max_bytes: maxBytes,
       peer: this.#savesTogether ? self : '',
       is_per_node: isPerNode === true,
-      packs: packsBackups === true,
       is_resilient: sync?.mode === 'local'
     }
-    // Members without `leadFiles` would not take back the room of experiments when they need it.
     const places = {
       ...folders,
       project_path: projectPath,
       returns_outside: returnsOutside,
-      has_ray_results: member.is_lead && leavesRayResults !== true && hasLeadFiles !== false
+      has_ray_results: member.is_lead && leavesRayResults !== true
     }
     saver.stdin.write(`${JSON.stringify({ member, places })}\n`)
     if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))

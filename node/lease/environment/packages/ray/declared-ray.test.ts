@@ -23,7 +23,7 @@ test("--ray replaces the project's version, and neither it nor --with is optiona
   t.true(wantsOtherRay(text, '2.53'))
   t.deepEqual(textsOf(declaredRay(text, true)?.required), ['ray==2.53.*', 'ray[default]>=2.52'])
   t.deepEqual(declaredRay(text, true)?.optional, [])
-  t.deepEqual(parseRequirements(text), [], 'older providers see no line')
+  t.deepEqual(parseRequirements(text), [], 'the version is only in a comment')
   const added = declaredRayLines({ lines: ['ray==2.53.7'], isRequired: true }).join('\n')
   t.true(wantsOtherRay(added, ''))
   t.deepEqual(textsOf(declaredRay(added, false)?.required), ['ray==2.53.7'])
@@ -42,7 +42,7 @@ test('a local version or a range in setup.py asks for another Ray, but adds no r
     t.false(wants({ lines: [], buildFiles }))
 })
 
-test("a project's Ray reaches new providers with its hashes and constraints, and older ones without a version", async (t) => {
+test("a project's Ray is declared with its hashes and constraints, and its requirement line has no version", async (t) => {
   const textOf = async (files: Record<string, string>): Promise<string> =>
     (await findProject(projectFolder(t, { ...files, 'a.py': 'import ray' }), ['python', 'a.py'])).packages?.text ?? ''
   const hash = 'a'.repeat(64)

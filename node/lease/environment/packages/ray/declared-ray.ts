@@ -1,6 +1,6 @@
 /**
- * The Ray version that a job requests. It is stored in comments of the requirements file, because providers up to 0.5.0
- * run only their own Ray, and would fail on a real requirement line.
+ * The Ray version that a job requests. It is stored in comments of the requirements file, because the provider decides
+ * whether it becomes a requirement.
  */
 import { OLDEST_RAY, RAY_VERSION } from '../../versions.ts'
 import { parseRequirements, type Requirement } from '../requirements.ts'

@@ -1,7 +1,4 @@
-/**
- * Marks a requirements file with a comment that says that the program does not need Ray. Providers up to 0.4.0 ignore
- * it, and resolve every job together with Ray.
- */
+/** Marks a requirements file with a comment that says that the program does not need Ray. */
 import { normalName, parseRequirements } from '../requirements.ts'
 import { optionalRequirementsIn } from '../optional-requirements.ts'
 

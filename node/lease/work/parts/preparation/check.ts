@@ -19,8 +19,8 @@ import {
   LOST_CONDA,
   unchecked
 } from '../../../environment/check/declarations.ts'
-import { truncateDifferences, differencesOf, Findings, strictDetail } from '../../../environment/check/findings.ts'
-import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import { truncateDifferences, differencesOf, Findings, strictError } from '../../../environment/check/findings.ts'
+import type { LayerError } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { parseRequirements } from '../../../environment/packages/requirements.ts'
 import { optionalRequirementsIn } from '../../../environment/packages/optional-requirements.ts'
@@ -31,7 +31,6 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { withProgress } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
-import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 
 const PROGRESS_LINE = 'checking the packages'
 const TIMEOUT_MS = 120_000
@@ -51,11 +50,6 @@ export interface LeaseCheckOptions
 export class LeaseCheck {
   readonly #options: LeaseCheckOptions
   #differences: string[] = []
-  /**
-   * Set if the requester sent no declarations. Requesters up to version 0.5.0 read only one line of differences from
-   * the log.
-   */
-  #lacksDeclarations = false
 
   constructor(options: LeaseCheckOptions) {
     this.#options = options
@@ -81,8 +75,7 @@ export class LeaseCheck {
     })
     this.#differences = [...new Set([...this.#differences, ...found].map(oneLine))]
     if (!this.#isStrict || this.#differences.length === 0) return undefined
-    const detail = strictDetail(this.#differences)
-    return new LayerError(LayerErrorCode.failed, detail, { isFinal: true, reasonCode: ReasonCode.strict })
+    return strictError(this.#differences)
   }
 
   /** Tells the requester that the list of differences will follow the setup script's output. */
@@ -107,14 +100,11 @@ export class LeaseCheck {
       })
     )
     signal.throwIfAborted()
-    const checked = lists.filter(({ list }) => list !== undefined)
-    const all = [...new Set(checked.flatMap(({ list = [] }) => list))].map((difference) => {
-      const ranks = checked.flatMap(({ rank, list }) => (list?.includes(difference) ? `rank ${rank}` : []))
-      return ranks.length === checked.length ? difference : `${difference}, on ${ranks.join(', ')}`
+    const all = [...new Set(lists.flatMap(({ list }) => list))].map((difference) => {
+      const ranks = lists.flatMap(({ rank, list }) => (list.includes(difference) ? `rank ${rank}` : []))
+      return ranks.length === lists.length ? difference : `${difference}, on ${ranks.join(', ')}`
     })
-    const lines = truncateDifferences(all, MAX_LOGGED_DIFFERENCES)
-    for (const line of this.#lacksDeclarations && lines.length > 0 ? [lines.join('; ')] : lines)
-      preparation.note(CHANGES_NOTE + line)
+    for (const line of truncateDifferences(all, MAX_LOGGED_DIFFERENCES)) preparation.note(CHANGES_NOTE + line)
     if (await this.#reportsAfterSetup()) preparation.note(CHECK_DONE)
   }
 
@@ -136,7 +126,6 @@ export class LeaseCheck {
     const { info, effect, timeStep } = this.#options
     const { conda, project, declared: sentDeclarations } = fields
     const isConda = needsConda(info() ?? {})
-    this.#lacksDeclarations = sentDeclarations === undefined
     const declared = { ...sentDeclarations }
     // The requester translates a conda file's package names to PyPI names, in case the job falls back to wheels. A job
     // that does use conda skips those, and checks only the file's pip section.
@@ -156,10 +145,7 @@ export class LeaseCheck {
     return [...knownDifferences, ...differencesOf(declared, findings, installsProject)]
   }
 
-  /**
-   * Derives declarations from the job's requirements file, since older requesters and direct users of the HTTP API send
-   * no others.
-   */
+  /** Derives declarations from the job's requirements file, since direct users of the HTTP API may send no others. */
   async #filesOfRequirements(): Promise<Declarations['files']> {
     const { info, effect, client, folder, signal } = this.#options
     const blob = info()?.requirements
@@ -199,12 +185,10 @@ export class LeaseCheck {
     return data
   }
 
-  /** Fetches another member's differences. Returns undefined for an older provider, which has no check. */
-  async #fetchDifferences(address: string): Promise<string[] | undefined> {
+  async #fetchDifferences(address: string): Promise<string[]> {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const memberResponse = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/check', signal })
     using _ = { [Symbol.dispose]: () => release(memberResponse) }
-    if (memberResponse.statusCode === 404) return undefined
     const text = Buffer.from(await new ByteReader(memberResponse).all(MAX_RESPONSE_BYTES)).toString()
     return z.array(z.string()).parse(JSON.parse(text)).map(oneLine)
   }

@@ -34,7 +34,10 @@ done`
  */
 const COVERED_ROUTES = ['/pypi', '/data', '/scaling']
 
-export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'> & { reasonCode?: string }
+export interface SetupFailure extends Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'> {
+  /** Set if the script succeeded, but a strict job then differs from its project. */
+  differences?: string[] | undefined
+}
 
 export interface SetupScriptOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,

@@ -21,7 +21,6 @@ import type { LeaseShared } from '../../../shared/shared.ts'
 import type { LeaseParts } from '../parts.ts'
 import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
-import { reasonCodeOf } from '../../../../../protocol/older-texts.ts'
 import { gapBytes, gapLine } from '../../../../core/text/log-gap.ts'
 import { LiveLog } from '../../../../files/logs/live-log.ts'
 
@@ -41,7 +40,7 @@ const Progress = z.object({
       summary: z.string(),
       lastLines: z.array(z.string()),
       oomKilled: z.boolean(),
-      reasonCode: z.string().optional()
+      differences: z.array(z.string()).optional()
     })
     .optional()
 })
@@ -121,8 +120,8 @@ export class LeaseSetup {
     await this.#running
     if (this.#result === undefined) throw new Error('the setup script did not finish')
     if (this.#result.failure === undefined) return
-    const { detail, lastLines, reasonCode } = outcomeOf(this.#result.failure, this.#options.self)
-    throw Object.assign(new Error([detail, ...lastLines].join('\n')), { reasonCode })
+    const { detail, lastLines, reasonCode, diagnosis } = outcomeOf(this.#result.failure, this.#options.self)
+    throw Object.assign(new Error([detail, ...lastLines].join('\n')), { reasonCode, diagnosis })
   }
 
   /** Stops waiting for a lost member. An elastic job continues without it. */
@@ -158,9 +157,10 @@ export class LeaseSetup {
 
   /** The script may install packages, so they are checked after it. */
   async #check(): Promise<SetupFailure | undefined> {
-    const summary = (await this.#options.check.run())?.message
-    if (summary === undefined) return undefined
-    return { code: 1, summary, lastLines: [], oomKilled: false, reasonCode: ReasonCode.strict }
+    const error = await this.#options.check.run()
+    if (error === undefined) return undefined
+    const { differences = [] } = error.diagnosis ?? {}
+    return { code: 1, summary: error.message, lastLines: [], oomKilled: false, differences }
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
@@ -238,11 +238,11 @@ export class LeaseSetup {
   }
 }
 
-function outcomeOf({ code, summary, lastLines, oomKilled, reasonCode }: SetupFailure, peer: PeerId): Outcome {
+function outcomeOf({ code, summary, lastLines, oomKilled, differences }: SetupFailure, peer: PeerId): Outcome {
   const cause = oomKilled ? EndCause.outOfMemory : EndCause.failed
   const why =
-    reasonCodeOf({ cause, detail: summary, reasonCode }) === ReasonCode.strict
-      ? { detail: summary, reasonCode: ReasonCode.strict }
-      : { detail: SETUP_FAILURE + summary, reasonCode: ReasonCode.setupScript }
+    differences === undefined
+      ? { detail: SETUP_FAILURE + summary, reasonCode: ReasonCode.setupScript, diagnosis: { setupSummary: summary } }
+      : { detail: summary, reasonCode: ReasonCode.strict, diagnosis: { differences } }
   return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, ...why, lastLines }
 }
