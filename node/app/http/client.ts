@@ -1,11 +1,11 @@
 /** The CLI's client for the API: typed calls over the node's Unix socket, which throw on errors. */
 import { dirname } from 'node:path'
+import { createParser } from 'eventsource-parser'
 import type { ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
 import type { ErrorBody } from '../schema/errors.ts'
 import { FILES_HEADER, fileIdentities } from './grants/same-files.ts'
-import { droppedFieldError } from './newer-fields.ts'
 import { typedCalls } from './typed-calls.ts'
 import { type NodeRequest, type NodeResponse, unixRequest } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
@@ -43,8 +43,6 @@ export function noteDataDir(socket: string, dataDir: string): void {
 export async function nodeRequest(socket: string, url: string, request: NodeRequest = {}): Promise<NodeResponse> {
   const dataDir = dataDirs.get(socket) ?? dirname(socket)
   if (!CHANGES_GRANTS.test(`${request.method} ${new URL(url).pathname}`)) return await unixRequest(socket, url, request)
-  const refusal = await droppedFieldError(socket, request.body)
-  if (refusal !== undefined) return Response.json(refusal, { status: 400 })
   if (hasRootSettings(dataDir)) {
     const { sendGranting } = await import('./grants/send.ts')
     return await sendGranting(dataDir, socket, new Request(url, request))
@@ -136,14 +134,11 @@ export async function* responseBytes(pendingResponse: Promise<ClientResponse<unk
  */
 export async function* serverEvents<T>(pendingResponse: Promise<ClientResponse<unknown>>): AsyncGenerator<T> {
   const decoder = new TextDecoder()
-  let partialBlock = ''
+  const events: string[] = []
+  const parser = createParser({ onEvent: ({ data }) => events.push(data) })
   for await (const chunk of responseBytes(pendingResponse)) {
-    const blocks = (partialBlock + decoder.decode(chunk, { stream: true })).split('\n\n')
-    partialBlock = blocks.pop() ?? ''
-    for (const block of blocks) {
-      const data = block.split('\n').flatMap((line) => (line.startsWith('data:') ? [line.slice(5).trimStart()] : []))
-      if (data.length > 0) yield JSON.parse(data.join('\n')) as T
-    }
+    parser.feed(decoder.decode(chunk, { stream: true }))
+    for (const data of events.splice(0)) yield JSON.parse(data) as T
   }
 }
 
