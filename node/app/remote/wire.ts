@@ -1,4 +1,5 @@
 /** The wire protocol of `--on`: HTTP/2 over the standard input and output of one ssh session. */
+import { pMapSettled } from 'p-map'
 
 /** Begins the host's first line. Anything before it comes from the shell's startup files. */
 export const GREETING = 'swarm-remote-1 '
@@ -10,7 +11,7 @@ export interface Greeting {
   version: string
   /** The directory for snapshots and results. */
   root: string
-  /** The hostname. 0.6.0 does not send it. */
+  /** The hostname. A deputy sends none. */
   machine?: string
 }
 
@@ -45,14 +46,13 @@ export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps)$/
 
 const PARALLEL_FILES = 32
 
-/** Transfers several files at a time, so that small ones do not cost a round trip each. */
+/**
+ * Transfers several files at a time, so that small ones do not cost a round trip each. A file that fails does not keep
+ * the others from being transferred.
+ */
 export async function transferAll<T>(files: readonly T[], transfer: (file: T) => Promise<void>): Promise<void> {
-  const queue = files.values()
-  const work = async (): Promise<void> => {
-    for (const file of queue) await transfer(file)
-  }
-  for (const worker of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, work)))
-    if (worker.status === 'rejected') throw worker.reason
+  for (const result of await pMapSettled(files, transfer, { concurrency: PARALLEL_FILES }))
+    if (result.status === 'rejected') throw result.reason
 }
 
 /** Adds a JSON-encoded query parameter. JSON can also carry file names that are not valid UTF-8. */

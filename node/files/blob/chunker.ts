@@ -3,6 +3,7 @@
  * find no duplicate chunks, since outputs are compressed as a whole and datasets are write-once shards.
  */
 import { type FileHandle, open, stat } from 'node:fs/promises'
+import pMap from 'p-map'
 import type { Blob } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from './bitfield.ts'
 import { returnBuffer } from './buffer-pool.ts'
@@ -68,20 +69,17 @@ export async function hashChunks(
 ): Promise<Uint8Array | undefined> {
   const count = Math.ceil(sizeBytes / chunkBytes)
   const digests = Buffer.alloc(count * DIGEST_BYTES)
-  let next = 0
-  const worker = async (): Promise<boolean> => {
-    while (next < count) {
-      const index = next++
-      const length = Math.min(chunkBytes, sizeBytes - index * chunkBytes)
-      const bytes = await readExactly(handle, start + index * chunkBytes, length)
-      if (bytes === undefined) return false
-      digests.write(await sha256(bytes), index * DIGEST_BYTES, 'hex')
-      returnBuffer(bytes)
-    }
+  const hashChunk = async (index: number): Promise<boolean> => {
+    const length = Math.min(chunkBytes, sizeBytes - index * chunkBytes)
+    const bytes = await readExactly(handle, start + index * chunkBytes, length)
+    if (bytes === undefined) return false
+    digests.write(await sha256(bytes), index * DIGEST_BYTES, 'hex')
+    returnBuffer(bytes)
     return true
   }
-  const workerResults = await Promise.all(Array.from({ length: Math.min(CONCURRENCY, count) }, worker))
-  return workerResults.every(Boolean) ? digests : undefined
+  const indexes = Array.from({ length: count }, (_, index) => index)
+  const wereRead = await pMap(indexes, hashChunk, { concurrency: CONCURRENCY })
+  return wereRead.every(Boolean) ? digests : undefined
 }
 
 /** Splits the digests of `hashChunks`, and adds the length of each chunk. */

@@ -1,4 +1,5 @@
 /** Uploads directories to a bucket, using multipart uploads for large files. */
+import { forEachConcurrently } from '../../core/concurrently.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { refused, bucketServerError } from './errors.ts'
 import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
@@ -74,7 +75,7 @@ export async function uploadFiles(
   const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
   const slots = new Semaphore(CONCURRENCY)
   let sentBytes = 0
-  await forEachConcurrently(files, async (file) => {
+  await forEachConcurrently(files, CONCURRENCY, async (file) => {
     const put: PutPart = async (at, length, query) => {
       if (!(await slots.acquire(1, SLOT_WAIT_MS, signal))) throw new Error('the upload was interrupted')
       const etag = await file.put(at, length, query).finally(() => slots.release())
@@ -101,7 +102,7 @@ async function uploadParts(
   const request = { key, signal, tries: MAX_TRIES }
   const uploadId = await createMultipartUpload(client, request)
   try {
-    await forEachConcurrently([...parts.keys()], async (index) => {
+    await forEachConcurrently(parts.keys(), CONCURRENCY, async (index) => {
       const at = index * partBytes
       const partNumber = String(index + 1)
       const etag = await put(at, Math.min(partBytes, sizeBytes - at), { partNumber, uploadId })
@@ -130,18 +131,4 @@ async function abortMultipartUpload(client: S3Client, key: string, uploadId: str
   await client
     .send({ method: 'DELETE', key, query: { uploadId }, signal: AbortSignal.timeout(ABORT_TIMEOUT_MS) })
     .catch(() => {})
-}
-
-/**
- * Processes items concurrently. After a failure it starts no new ones, and rejects once the running ones have finished.
- */
-async function forEachConcurrently<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const pendingItems = items.values()
-  const failures: Error[] = []
-  const worker = async (): Promise<void> => {
-    for (const item of pendingItems)
-      if (failures.length === 0) await work(item).catch((error: Error) => failures.push(error))
-  }
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
-  if (failures[0] !== undefined) throw failures[0]
 }

@@ -3,6 +3,7 @@
  * digest, so all providers get the same bytes, and no hub or provider can substitute others.
  */
 import { createHash } from 'node:crypto'
+import pMap from 'p-map'
 import type { Manifest } from '../blob/manifest.ts'
 import { isGzipped } from '../web/content-encoding.ts'
 import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
@@ -36,12 +37,10 @@ export async function resolveModel(
   const patterns = requested.files === '' ? patternsFor(command, paths) : requested.files
   const chosen = new Set(chooseFiles(paths, patterns, repository.wanted))
   const chosenFiles = files.filter(({ path }) => chosen.has(path))
-  const hashedFiles: ListedFile[] = []
-  const pendingFiles = (await describeFiles(repository, commit, chosenFiles)).values()
-  const worker = async (): Promise<void> => {
-    for (const file of pendingFiles) hashedFiles.push(await listFile(repository, commit, file))
-  }
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+  const describedFiles = await describeFiles(repository, commit, chosenFiles)
+  const hashedFiles = await pMap(describedFiles, async (file) => await listFile(repository, commit, file), {
+    concurrency: CONCURRENCY
+  })
   hashedFiles.sort((a, b) => (a.path < b.path ? -1 : 1))
   const pinned = { repository: requested.repository, revision: commit, files: patterns }
   const hub = `${requested.repository}@${commit}`

@@ -1,4 +1,5 @@
 /** Brings a change of the member list to every member that can be reached, and reports the others. */
+import pMap from 'p-map'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SyncResult } from '../../network/members/exchange.ts'
@@ -19,15 +20,12 @@ export async function confirmChange(
   const signal = AbortSignal.timeout(CONFIRM_WITHIN_MS)
   const sync = async (peer: PeerId): Promise<void> => void results.set(peer, await gate.sync(peer))
   const connected = others.map(async ({ peer }) => await sync(peer))
-  const queue = others.values()
-  const dialInTurn = async (): Promise<void> => {
-    for (const { peer } of queue) {
-      if (signal.aborted) return
-      await p2p.connect(peer, signal).catch(() => {})
-      if (results.get(peer) !== 'confirmed') await sync(peer)
-    }
+  const dial = async ({ peer }: { peer: PeerId }): Promise<void> => {
+    if (signal.aborted) return
+    await p2p.connect(peer, signal).catch(() => {})
+    if (results.get(peer) !== 'confirmed') await sync(peer)
   }
-  await settleWithin(CONFIRM_WITHIN_MS, Promise.all([...connected, ...Array.from({ length: MAX_DIALS }, dialInTurn)]))
+  await settleWithin(CONFIRM_WITHIN_MS, Promise.all([...connected, pMap(others, dial, { concurrency: MAX_DIALS })]))
   const unconfirmed = others
     .filter(({ peer }) => results.get(peer) !== 'confirmed')
     .map(({ peer }) => ({ peer, reason: results.get(peer) === 'outdated' ? 'outdated' : 'unreachable' }) as const)

@@ -1,4 +1,5 @@
 /** Reads dropped files and directories, and uploads them to the node. */
+import pMap from 'p-map'
 import { apiFetch, apiRequest } from '../api.tsx'
 import type { DroppedFile } from './choose.ts'
 
@@ -47,15 +48,12 @@ async function childrenOf(folder: FileSystemDirectoryEntry): Promise<FileSystemE
  */
 export async function upload(files: readonly DroppedFile[], onSent: (count: number) => void): Promise<string> {
   const { upload } = await apiRequest<{ upload: string }>('POST', 'uploads')
-  let next = 0
   let sent = 0
-  const uploadWorker = async (): Promise<void> => {
-    for (let item = files[next++]; item !== undefined; item = files[next++]) {
-      const query = new URLSearchParams({ path: item.path }).toString()
-      await apiFetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: item.file })
-      onSent(++sent)
-    }
+  const send = async ({ path, file }: DroppedFile): Promise<void> => {
+    const query = new URLSearchParams({ path }).toString()
+    await apiFetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: file })
+    onSent(++sent)
   }
-  await Promise.all(Array.from({ length: UPLOAD_CONCURRENCY }, uploadWorker))
+  await pMap(files, send, { concurrency: UPLOAD_CONCURRENCY })
   return upload
 }

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MAX_RESULTS_PER_PIECE } from '../../../../protocol/map/checks.ts'
+import { forEachConcurrently } from '../../../core/concurrently.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { Replica } from '../../base/replicas/replica.ts'
 import { WorkloadError } from '../../base/errors.ts'
@@ -240,14 +241,10 @@ export class WorkerLink {
     const { id, output, outputBytes, files } = answer
     const outputFile = output === undefined ? await this.#fetch(id, 'out', outputBytes) : undefined
     const arrivedFiles: DownloadedResult['arrivedFiles'] = []
-    const pendingFiles = files.entries()
-    const fetchPendingFiles = async (): Promise<void> => {
-      for (const [index, file] of pendingFiles)
-        arrivedFiles[index] = { ...file, at: await this.#fetch(id, index, file.bytes) }
-    }
-    // Wait for all downloads to settle, because a retry would write the same files.
-    for (const settled of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, fetchPendingFiles)))
-      if (settled.status === 'rejected') throw settled.reason
+    // No download may go on after a failure, because a retry would write the same files.
+    await forEachConcurrently(files, PARALLEL_FILES, async (file, index) => {
+      arrivedFiles[index] = { ...file, at: await this.#fetch(id, index, file.bytes) }
+    })
     return { ...answer, outputFile, arrivedFiles }
   }
 

@@ -1,6 +1,7 @@
 /** Finds the index that an installed distribution came from, and the files of its version that providers can install. */
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import pMap from 'p-map'
 import * as z from 'zod'
 import { replaceFile } from '../../../../core/disk/replace-file.ts'
 import { peekText } from '../../../../core/disk/text-file.ts'
@@ -60,14 +61,13 @@ export async function findReleases(
   })
   if (pending.length === 0) return found
   using search = new ReleaseSearch(indexes, env)
-  const runWorker = async (): Promise<void> => {
-    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-      const release = await search.find(next)
-      found.set(next.name, release)
-      if (typeof release !== 'string') cache.set(next.name, { installed: next.metadataSha256, release })
-    }
+  const lookUp = async (distribution: Distribution): Promise<void> => {
+    const { name, metadataSha256 } = distribution
+    const release = await search.find(distribution)
+    found.set(name, release)
+    if (typeof release !== 'string') cache.set(name, { installed: metadataSha256, release })
   }
-  await Promise.all(Array.from({ length: MAX_CONCURRENT_LOOKUPS }, runWorker))
+  await pMap(pending, lookUp, { concurrency: MAX_CONCURRENT_LOOKUPS })
   // Ignore write errors: a missing cache only slows down the next job.
   await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     .then(async () => await replaceFile(file, JSON.stringify(Object.fromEntries(cache)), { isDurable: false }))
