@@ -64,8 +64,12 @@ export function missingLines(expected: string, output: string, interchangeable: 
   const lines = output.split('\n').map(normalize)
   return expected.split('\n').filter((line) => {
     if (/^\s*…?$/.test(line)) return false
-    const literal = normalize(line).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
-    const pattern = new RegExp(`^${literal.replaceAll('…', '.*')}$`)
+    const pattern = new RegExp(
+      `^${normalize(line)
+        .split('…')
+        .map((part) => RegExp.escape(part))
+        .join('.*')}$`
+    )
     const at = lines.findIndex((printed) => pattern.test(printed))
     lines.splice(0, at + 1)
     return at === -1

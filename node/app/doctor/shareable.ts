@@ -19,7 +19,8 @@ export function shareable(text: string, names: Names = localNames()): string {
     [user, 'USER']
   ] as const) {
     const isGeneric = name.length < 3 || GENERIC_NAMES.has(name)
-    if (!isGeneric) redacted = redacted.replace(new RegExp(`(?<![\\w-])${escape(name)}(?![\\w-])`, 'gi'), replacement)
+    if (!isGeneric)
+      redacted = redacted.replace(new RegExp(`(?<![\\w-])${RegExp.escape(name)}(?![\\w-])`, 'gi'), replacement)
   }
   return redacted
 }
@@ -38,8 +39,4 @@ function userName(): string {
   } catch {
     return ''
   }
-}
-
-function escape(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
 }

@@ -1,6 +1,6 @@
 import picocolors from 'picocolors'
 import test from 'ava'
-import { table } from './table.ts'
+import { fits, table } from './table.ts'
 
 const COLUMNS = [
   { head: 'JOB' },
@@ -34,6 +34,15 @@ for (const width of [45, 60, 80, 100, 200]) {
     t.regex(lines[1] ?? '', /python/)
   })
 }
+
+test('emoji, combining marks and wide characters take the columns that a terminal gives them', (t) => {
+  for (const text of ['👩‍🔬e\u0301訓✅', 'a…→×–✓█'])
+    t.deepEqual(
+      [6, 7].map((width) => fits({ colors: picocolors, isTerminal: true, width }, text)),
+      [false, true],
+      text
+    )
+})
 
 test('less important columns are left out first, and nothing is cut if there is room', (t) => {
   t.regex(linesAt(60)[0] ?? '', /^JOB +NAME +STATE +COMMAND$/)

@@ -3,6 +3,7 @@
  * truncated, and then less important ones are dropped.
  */
 import { stripVTControlCharacters } from 'node:util'
+import type stringWidth from 'string-width'
 import type { Sink } from '../terminal/output.ts'
 
 /** `leaveOut`, `least` and `wraps` control how a column shrinks in a narrow terminal. */
@@ -85,12 +86,23 @@ export function fits({ isTerminal = false, width = Infinity }: TableSink, text: 
   return !isTerminal || text.split('\n').every((line) => textWidth(line) <= width)
 }
 
-/** CJK characters are two columns wide. So are emoji, but their string length is already two. */
-const WIDE = /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]/g
+/** Matches a character other than ASCII and the narrow symbols that Swarm itself prints. */
+const UNKNOWN_WIDTH = /[^ -~…→×–✓▁-█]/
+let unicodeWidth: typeof stringWidth | undefined
 
 function textWidth(text = ''): number {
-  const lines = stripVTControlCharacters(text).split('\n')
-  return Math.max(...lines.map((line) => line.length + (line.match(WIDE)?.length ?? 0)))
+  return Math.max(...stripVTControlCharacters(text).split('\n').map(lineWidth))
+}
+
+function lineWidth(line: string): number {
+  if (!UNKNOWN_WIDTH.test(line)) return line.length
+  // An import would add about 20 ms to the start of every command.
+  unicodeWidth ??= (
+    process.getBuiltinModule('node:module').createRequire(import.meta.url)('string-width') as {
+      default: typeof stringWidth
+    }
+  ).default
+  return unicodeWidth(line)
 }
 
 /** Wraps text at spaces. A word longer than `width` is not split. */

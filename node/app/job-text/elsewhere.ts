@@ -1,8 +1,8 @@
 /** Advice for a job that found no provider: suggests other GPU models or other regions. */
+import { distance } from 'fastest-levenshtein'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { gpuClass, MARKETED_GPUS } from '../../../protocol/fit/gpu-models.ts'
 import { isGpu } from '../../../protocol/fit/units.ts'
-import { editDistance } from '../../core/config/errors.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { ProviderQueryResult } from '../../jobs/node.ts'
@@ -51,9 +51,7 @@ export function otherGpus(
 }
 
 function nearestModel(name: string, all: Iterable<string>): string | undefined {
-  const candidates = [...all]
-    .map((each) => ({ each, slips: editDistance(name, each) }))
-    .sort((a, b) => a.slips - b.slips)
+  const candidates = [...all].map((each) => ({ each, slips: distance(name, each) })).sort((a, b) => a.slips - b.slips)
   const [best] = candidates
   return best !== undefined && best.slips <= MAX_TYPO_DISTANCE && best.slips < name.length / 2 ? best.each : undefined
 }

@@ -235,8 +235,7 @@ export class HostProxy {
 
   #withLocalPaths(view: View): string {
     const { link, results } = this.#options
-    const root = link.root.replaceAll(/\W/g, '\\$&')
-    const prefix = new RegExp(`${root}/(?:results|${SNAPSHOTS_FOLDER})/[0-9a-f]{32}`, 'g')
+    const prefix = new RegExp(`${RegExp.escape(link.root)}/(?:results|${SNAPSHOTS_FOLDER})/[0-9a-f]{32}`, 'g')
     const { output = '' } = view
     const folder = output && results.localFolder(output)
     return JSON.stringify(view, (_, value: unknown) => {

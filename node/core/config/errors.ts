@@ -1,3 +1,4 @@
+import { distance } from 'fastest-levenshtein'
 import { SwarmError } from '../../../protocol/errors.ts'
 
 /** An invalid setting value. The message names the setting as the user wrote it, and the accepted values. */
@@ -14,21 +15,7 @@ export class ConfigError extends SwarmError {
  * than a third of its letters.
  */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
-  const ranked = names.map((other) => ({ other, edits: editDistance(name, other) })).sort((a, b) => a.edits - b.edits)
+  const ranked = names.map((other) => ({ other, edits: distance(name, other) })).sort((a, b) => a.edits - b.edits)
   const best = ranked[0]
   return best !== undefined && best.edits <= Math.max(2, Math.floor(name.length / 3)) ? best.other : undefined
-}
-
-/** The Levenshtein distance: the minimum number of insertions, deletions and substitutions. */
-export function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= from.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= to.length; j++) {
-      const replaced = (row[j - 1] ?? 0) + (from[i - 1] === to[j - 1] ? 0 : 1)
-      next.push(Math.min(replaced, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[to.length] ?? 0
 }

@@ -1,6 +1,6 @@
 /** Reads an image's manifest and config from its registry, and turns failures into user-friendly errors. */
 import { hash } from 'node:crypto'
-import { editDistance } from '../../core/config/errors.ts'
+import { distance } from 'fastest-levenshtein'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
@@ -127,7 +127,7 @@ export class ImageReader {
     const { tags } = tryParseJsonObject(tagsResponse?.bytes ?? '') ?? {}
     const similarTags = (Array.isArray(tags) ? tags : [])
       .filter((each) => typeof each === 'string')
-      .map((each) => ({ each, edits: editDistance(tag, each) }))
+      .map((each) => ({ each, edits: distance(tag, each) }))
       .sort((a, b) => a.edits - b.edits)
       .slice(0, TAGS_SHOWN)
       .map(({ each }) => each)

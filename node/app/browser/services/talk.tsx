@@ -1,4 +1,5 @@
 /** A chat box for a served model. The conversation is kept only in the browser tab's memory. */
+import { EventSourceParserStream } from 'eventsource-parser/stream'
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { apiFetch, Failure } from '../api.tsx'
@@ -64,16 +65,14 @@ async function* streamCompletion(service: string, model: string, messages: reado
     body: JSON.stringify({ model, messages })
   })
   if (response.body === null) return
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-  let partialLine = ''
-  for (let part = await reader.read(); part.value !== undefined; part = await reader.read()) {
-    const lines = (partialLine + part.value).split('\n')
-    partialLine = lines.pop() ?? ''
-    for (const line of lines) {
-      if (!line.startsWith('data: {')) continue
-      const { choices, error } = JSON.parse(line.slice(6)) as Chunk
-      if (error) throw new Failure(response.status, { message: error.message, hint: 'the reply is incomplete' })
-      yield choices?.[0]?.delta?.content ?? ''
-    }
+  const events = response.body.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream())
+  const reader = events.getReader()
+  for (let event = await reader.read(); !event.done; event = await reader.read()) {
+    const { data } = event.value
+    // The last event is `[DONE]`.
+    if (!data.startsWith('{')) continue
+    const { choices, error } = JSON.parse(data) as Chunk
+    if (error) throw new Failure(response.status, { message: error.message, hint: 'the reply is incomplete' })
+    yield choices?.[0]?.delta?.content ?? ''
   }
 }

@@ -1,6 +1,6 @@
 /** Warns about probable mistakes in a map's inputs that do not prevent it from running. */
 import { readdir } from 'node:fs/promises'
-import { editDistance } from '../../../core/config/errors.ts'
+import { distance } from 'fastest-levenshtein'
 import { isTable, type Source } from './sources.ts'
 
 /**
@@ -55,7 +55,7 @@ function similarName(word: string, names: readonly string[]): string | undefined
   return names.find((name) => {
     const lower = name.toLowerCase()
     if (lower.startsWith(`${lowerWord}.`) && !/\.(?:py|sh)$/.test(lower)) return true
-    return Math.abs(lower.length - lowerWord.length) <= maxDistance && editDistance(lowerWord, lower) <= maxDistance
+    return Math.abs(lower.length - lowerWord.length) <= maxDistance && distance(lowerWord, lower) <= maxDistance
   })
 }
 
