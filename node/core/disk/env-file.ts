@@ -24,6 +24,8 @@ export class EnvFileError extends SwarmError<'ERR_ENV_FILE'> {
   }
 }
 
+const QUOTES_HINT = `wrap the whole value in one pair of quotes; single quotes keep " and \\, as in K='{"lr": 1}'`
+
 /** Matches the rest of the line after a closing quote: only whitespace and a comment. */
 const END_OF_VALUE = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y
 
@@ -62,13 +64,14 @@ function readEntry(text: string, from: number, line: number, file: string): { en
   if (equals === -1) return { entry: { line, name, value: undefined }, end }
   const start = from + equals + 1 + (/^[ \t]*/.exec(lineText.slice(equals + 1))?.[0].length ?? 0)
   const close = closingQuote(text, start)
-  if (close === -1) return { entry: { line, name, value: withoutComment(lineText.slice(equals + 1)).trim() }, end }
+  if (close === -1) {
+    const value = withoutComment(lineText.slice(equals + 1)).trim()
+    if (!/^".*"/.test(value)) return { entry: { line, name, value }, end }
+    throw new EnvFileError(`${file}, line ${line}: a backslash escapes the closing quote`, QUOTES_HINT)
+  }
   END_OF_VALUE.lastIndex = close + 1
   if (!END_OF_VALUE.test(text))
-    throw new EnvFileError(
-      `${file}, line ${line}: unexpected text after the closing quote`,
-      `wrap the whole value in one pair of quotes; K='{"lr": 1}' keeps the double quotes`
-    )
+    throw new EnvFileError(`${file}, line ${line}: unexpected text after the closing quote`, QUOTES_HINT)
   const value = text.slice(start + 1, close)
   return { entry: { line, name, value: text[start] === '"' ? unescape(value) : value }, end: END_OF_VALUE.lastIndex }
 }
@@ -87,12 +90,7 @@ function closingQuote(text: string, start: number): number {
   const quote = text[start] ?? ''
   if (quote === "'" || quote === '`') return text.indexOf(quote, start + 1)
   if (quote !== '"') return -1
-  const first = text.indexOf('"', start + 1)
-  // For a Windows path such as "C:\runs\", the only other quote on the line closes the value, despite the backslash.
-  if (text[first - 1] === '\\' && /^[ \t]*(?:#.*)?$/s.test(text.slice(first + 1, endOfLine(text, first)))) {
-    if (first < endOfLine(text, start)) return first
-  }
-  let index = first
+  let index = text.indexOf('"', start + 1)
   while (index !== -1 && isEscaped(text, index, start)) index = text.indexOf('"', index + 1)
   return index
 }
@@ -105,7 +103,7 @@ function isEscaped(text: string, position: number, start: number): boolean {
 }
 
 /**
- * Converts an escaped `n` to a line feed. Other backslashes are kept, as in Windows paths, unless the value also
+ * Converts an escaped `n` to a line feed. Other backslashes are kept, as dotenv keeps them, unless the value also
  * contains escaped quotes (`\"`).
  */
 function unescape(value: string): string {

@@ -20,7 +20,7 @@ const FILES: Array<[text: string, env: Record<string, string>]> = [
   ['\uFEFFA=1', { A: '1' }],
   ['# A="\n\n  B=x # "note"\nC="a#b" # note\n', { B: 'x', C: 'a#b' }],
   ['KEY="-----BEGIN\nMIIE\nA= \n-----END"\nB=1', { KEY: '-----BEGIN\nMIIE\nA= \n-----END', B: '1' }],
-  ['CFG=\'{"lr": 1}\'\nDIR="C:\\runs\\"\nTWO="a\\nb"', { CFG: '{"lr": 1}', DIR: 'C:\\runs\\', TWO: 'a\nb' }],
+  ['CFG=\'{"lr": 1}\'\nDIR=\'C:\\runs\\\'\nTWO="a\\nb"', { CFG: '{"lr": 1}', DIR: 'C:\\runs\\', TWO: 'a\nb' }],
   [
     'TOKEN=hf_abc#123\nCOLOR=#ff0000\nURL=http://a/#b # note\nNONE= # note',
     { TOKEN: 'hf_abc#123', COLOR: '#ff0000', URL: 'http://a/#b', NONE: '' }
@@ -48,6 +48,7 @@ test('a mistake in a file is refused with its line, and its text is never shown'
     ['A="two\nlines"\nB: canary\n', /a\.env, line 3: expected K=V or /],
     ['KEY=-----BEGIN\nMII/canary==\n', /a\.env, line 2: invalid variable name before =/],
     ['A=1\nB="canary" canary\n', /a\.env, line 2: unexpected text after the closing quote$/],
+    ['A=1\nDIR="C:\\canary\\"\n', /a\.env, line 2: a backslash escapes the closing quote$/],
     ['A="canary\nB="canary"\n', /a\.env, line 1: unexpected text after the closing quote$/]
   ]
   for (const [text, message] of mistakes) {
