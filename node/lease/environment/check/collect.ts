@@ -2,11 +2,11 @@
  * Collects the packages that a project declares. Each file is read separately, before requirements are merged or
  * relaxed.
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
-import { readTextFile } from '../../../core/disk/text-file.ts'
+import { peekText, readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { type Additions, replacedBy } from '../project/added-packages.ts'
 import {
@@ -22,6 +22,7 @@ import { describeReadError } from '../project/project-files.ts'
 import { dependenciesWithSets, projectNeeds } from '../project/pyproject.ts'
 import { hasSetupDependencies } from '../project/requirement.ts'
 import { workspaceAbove } from '../project/sources.ts'
+import { hasAnyKey, tryParseToml, valueAt } from '../project/toml.ts'
 import { type Declarations, type DeclaredFile, declaredFile, unchecked } from './declarations.ts'
 
 /** Where the packages of a job come from. */
@@ -208,21 +209,18 @@ function isProject({ folder }: Partial<DeclaredPackage>, dir: string): boolean {
 
 /** Whether the project's dependencies are dynamic, so that only building it reveals them. */
 function hasDynamicDependencies(dir: string): boolean {
-  const pyproject = textOf(dir, PYPROJECT)
-  const isDynamic = /^dynamic\s*=\s*\[[^\]]*dependencies["']/m.test(pyproject)
-  if (isDynamic) return !/^(dependencies\s*=\s*\{\s*file|\[tool\.poetry\.dependencies\])/m.test(pyproject)
-  return hasSetupDependencies(dir) && !/^\[(project|tool\.poetry)\]/m.test(pyproject)
+  const pyproject = tryParseToml(peekText(join(dir, PYPROJECT)))
+  const dynamic = [valueAt(pyproject, 'project.dynamic')].flat()
+  if (dynamic.includes('dependencies') || dynamic.includes('optional-dependencies'))
+    return !hasAnyKey(pyproject, ['tool.setuptools.dynamic.dependencies.file', 'tool.poetry.dependencies'])
+  return hasSetupDependencies(dir) && !hasAnyKey(pyproject, ['project', 'tool.poetry'])
 }
 
 function buildFile(dir: string): string {
-  const declares = (name: string): boolean => /\b(install_requires|extras_require)\b/.test(textOf(dir, name))
+  const declares = (name: string): boolean => /\b(install_requires|extras_require)\b/.test(peekText(join(dir, name)))
   return ['setup.cfg', 'setup.py'].find(declares) ?? PYPROJECT
 }
 
 function extrasIn(chosen: readonly string[]): string[] {
   return [...new Set(chosen.flatMap((label) => /^extra (.*)/.exec(label)?.[1] ?? []))]
-}
-
-function textOf(dir: string, name: string): string {
-  return existsSync(join(dir, name)) ? readFileSync(join(dir, name), 'latin1') : ''
 }

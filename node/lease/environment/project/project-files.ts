@@ -7,6 +7,7 @@ import type { Reader } from './declared.ts'
 import type { DependencySelection } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
 import { packageProvides } from './program/python-modules.ts'
+import { hasAnyKey, tryParseToml } from './toml.ts'
 
 /** Readers are imported lazily, so that programs without such files start no slower. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]
@@ -34,12 +35,12 @@ const READERS: readonly FileReader[] = [
 /** The files that have extras and groups. */
 const SUPPORTS_EXTRAS = /\.(lock|toml|py)$/
 
-/** Dependency files that Swarm does not read, each with a pattern that shows that it declares packages. */
-const UNSUPPORTED_FILES: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
-  ['setup.py', /\binstall_requires\b/],
-  ['setup.cfg', /^install_requires\b/m],
-  ['Pipfile', /^\[packages\]/m],
-  ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
+/** Dependency files that Swarm does not read, each with a test of whether it declares packages. */
+const UNSUPPORTED_FILES: ReadonlyArray<readonly [name: string, declares: (text: string) => boolean]> = [
+  ['setup.py', (text) => /\binstall_requires\b/.test(text)],
+  ['setup.cfg', (text) => /^install_requires\b/m.test(text)],
+  ['Pipfile', (text) => hasAnyKey(tryParseToml(text), ['packages'])],
+  ['pixi.toml', (text) => hasAnyKey(tryParseToml(text), ['dependencies', 'pypi-dependencies'])]
 ]
 /** Lock files that Swarm does not read. A `requirements.txt` next to one is assumed to be its export. */
 const UNSUPPORTED_LOCKS = ['pdm.lock', 'pixi.lock', 'requirements.lock', 'conda-lock.yml']
@@ -60,7 +61,7 @@ export async function projectFiles(
 }
 
 export async function findUnsupportedFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
-  for (const [name, declares] of UNSUPPORTED_FILES) if (declares.test(await textOf(dir, name))) return name
+  for (const [name, declares] of UNSUPPORTED_FILES) if (declares(await textOf(dir, name))) return name
   return names.has('requirements.txt') ? undefined : UNSUPPORTED_LOCKS.find((name) => names.has(name))
 }
 

@@ -1,8 +1,8 @@
 /** Parses one requirement into a package from an index, a URL, a repository or a directory. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { unescape as unescapeUrl } from 'node:querystring'
-import { readTextFile } from '../../../core/disk/text-file.ts'
+import { peekText } from '../../../core/disk/text-file.ts'
 import { normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
 import {
   withExtrasAndMarkerOf,
@@ -15,6 +15,7 @@ import {
   type Origin
 } from './declared.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
+import { tryParseToml, valueAt } from './toml.ts'
 
 export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /**
@@ -35,9 +36,8 @@ export function dynamicProject(dir: string, extras: readonly string[]): Declared
 }
 
 export function hasSetupDependencies(dir: string): boolean {
-  const files = ['setup.py', 'setup.cfg'].map((name) => join(dir, name))
-  return files.some(
-    (file) => existsSync(file) && /\b(install_requires|extras_require)\b/.test(readFileSync(file, 'latin1'))
+  return ['setup.py', 'setup.cfg'].some((name) =>
+    /\b(install_requires|extras_require)\b/.test(peekText(join(dir, name)))
   )
 }
 
@@ -127,13 +127,11 @@ export function packageNameFromPath(path: string): string {
 
 /** Reads the package name from the metadata files in a directory. */
 function nameInFolder(folder: string): string | undefined {
-  const patterns = [
-    ['pyproject.toml', /^\[(?:project|tool\.poetry)\]\s*$(?:(?!^\[)[^])*?^name\s*=\s*["']([\w.-]+)/m],
-    ['setup.cfg', /^name\s*=\s*([\w.-]+)/m],
-    ['setup.py', /\bsetup\([^]*?\bname\s*=\s*["']([\w.-]+)/]
-  ] as const
-  const names = patterns.flatMap(([file, pattern]) =>
-    existsSync(join(folder, file)) ? (pattern.exec(readTextFile(join(folder, file)))?.[1] ?? []) : []
+  const pyproject = tryParseToml(peekText(join(folder, 'pyproject.toml')))
+  const name = valueAt(pyproject, 'project.name') ?? valueAt(pyproject, 'tool.poetry.name')
+  if (typeof name === 'string') return name
+  return (
+    /^name\s*=\s*([\w.-]+)/m.exec(peekText(join(folder, 'setup.cfg')))?.[1] ??
+    /\bsetup\([^]*?\bname\s*=\s*["']([\w.-]+)/.exec(peekText(join(folder, 'setup.py')))?.[1]
   )
-  return names[0]
 }

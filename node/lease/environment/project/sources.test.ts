@@ -200,6 +200,21 @@ test('a folder without settings of uv uses the indexes of the nearest folder abo
   }
 })
 
+test('the settings of uv count however TOML spells them, and an invalid file is not passed over', async (t) => {
+  const find = async (pyproject: string) =>
+    await findProject(
+      projectFolder(t, { 'requirements.txt': 'lab', 'pyproject.toml': pyproject, 'a.py': 'import lab' }),
+      RUN
+    )
+  for (const pyproject of [`[tool]\nuv.index = [{ url = "${LAB}" }]`, `  [[ tool.uv.index ]]\nurl = "${LAB}"`]) {
+    const { packages } = await find(pyproject)
+    t.like(optionalRequirementsIn(withOptionalRequirements('', packages?.text ?? ''))?.sources, [
+      { main: [indexId(LAB)] }
+    ])
+  }
+  await t.throwsAsync(find(`[[tool.uv.index]]\nurl = ${LAB}`), { message: /pyproject\.toml: line 2 is not valid TOML/ })
+})
+
 test('a member of a workspace inherits its sources', async (t) => {
   const dir = projectFolder(t, {
     'pyproject.toml': '[tool.uv.workspace]\nmembers = ["apps/*"]\n[tool.uv.sources]\nlab = { path = "lab" }',

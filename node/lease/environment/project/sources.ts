@@ -1,9 +1,10 @@
 /** Reads the sources and indexes that uv, Poetry and PDM keep in `pyproject.toml`. */
 import { existsSync, globSync } from 'node:fs'
 import { dirname, join, matchesGlob, relative } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
+import { parse as parseToml, TomlError } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
+import { requirementsError } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import {
   withExtrasAndMarkerOf,
@@ -19,6 +20,7 @@ import {
   TORCH
 } from './declared.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
+import { hasAnyKey } from './toml.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),
@@ -262,20 +264,29 @@ export function hasSources(dir: string): boolean {
 }
 
 function hasOwnSources(dir: string): boolean {
-  return hasSettings(dir, /^\[+tool\.(uv|poetry|pdm)\b/m)
+  return hasSettings(dir, ['tool.uv', 'tool.poetry', 'tool.pdm'])
 }
 
 /** For a directory without settings, uv uses the indexes of the nearest ancestor that has settings. */
 function uvSettingsAbove(dir: string): string | undefined {
   const parent = dirname(dir)
   if (parent === dir) return undefined
-  return hasSettings(parent, /^\[+tool\.uv\b/m) ? parent : uvSettingsAbove(parent)
+  return hasSettings(parent, ['tool.uv']) ? parent : uvSettingsAbove(parent)
 }
 
-/** A `pyproject.toml` counts only if it matches `table`, since many projects have one just for linter settings. */
-function hasSettings(dir: string, table: RegExp): boolean {
-  const file = join(dir, 'pyproject.toml')
-  return existsSync(join(dir, 'uv.toml')) || (existsSync(file) && table.test(readTextFile(file)))
+/** A `pyproject.toml` counts only if it has one of `tables`, since many projects have one just for linter settings. */
+function hasSettings(dir: string, tables: readonly string[]): boolean {
+  return existsSync(join(dir, 'uv.toml')) || hasAnyKey(readToml(join(dir, 'pyproject.toml')), tables)
+}
+
+/** A missing file is empty. An invalid one is refused, since it may name a private index. @throws LayerError */
+function readToml(file: string): unknown {
+  try {
+    return existsSync(file) ? parseToml(readTextFile(file)) : {}
+  } catch (cause) {
+    if (!(cause instanceof TomlError)) throw cause
+    throw requirementsError(`${file}: line ${cause.line} is not valid TOML; correct it`, cause)
+  }
 }
 
 function uvFileOf(folder: string): Array<z.infer<typeof IndexSettings>> {
@@ -283,13 +294,12 @@ function uvFileOf(folder: string): Array<z.infer<typeof IndexSettings>> {
 }
 
 function uvSettingsIn(path: string): Array<z.infer<typeof IndexSettings>> {
-  const settings = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
+  const settings = UvFile.parse(readToml(path))
   return [settings, settings.pip]
 }
 
 function settingsOf(folder: string): Settings {
-  const file = join(folder, 'pyproject.toml')
-  return Settings.parse(existsSync(file) ? parseToml(readTextFile(file)) : {})
+  return Settings.parse(readToml(join(folder, 'pyproject.toml')))
 }
 
 /**

@@ -4,6 +4,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { requirementsError } from '../../errors.ts'
+import { hasAnyKey, tryParseToml } from '../toml.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
 
@@ -18,8 +19,9 @@ export async function usesSrc(dir: string, needs: ProgramNeeds, isInImage = fals
 
 /** Whether the project can be installed, and `src` holds its packages without being one itself. */
 async function hasSrcLayout(dir: string): Promise<boolean> {
-  const pyproject = peekText(join(dir, 'pyproject.toml'))
-  if (!existsSync(join(dir, 'setup.py')) && !/^\[(project|build-system|tool\.poetry)\]/m.test(pyproject)) return false
+  const pyproject = tryParseToml(peekText(join(dir, 'pyproject.toml')))
+  const isProject = hasAnyKey(pyproject, ['project', 'build-system', 'tool.poetry'])
+  if (!isProject && !existsSync(join(dir, 'setup.py'))) return false
   const entries = await readdir(join(dir, 'src')).catch(() => [])
   return entries.length > 0 && !entries.some((name) => name.endsWith('.py'))
 }
