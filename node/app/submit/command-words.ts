@@ -1,13 +1,13 @@
 /** Splits a job file's `command:` into words. No shell runs it, so text that only a shell understands is refused. */
+import { QUOTED, shellWords } from '../../core/text/words.ts'
 import { UsageError } from '../command/errors.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 
-const QUOTED = /'([^']*)'|"([^"]*)"/g
 /** Characters that a shell would interpret outside of quotes. */
 const SHELL_SYNTAX = /\|\|?|&&|[;<>`\n]|\$(\w+|[{(])/
 
 /**
- * Splits at spaces, except within quotes. Nothing is expanded.
+ * Splits as a shell does, but expands nothing.
  * @param location file, line and field, for messages
  * @throws UsageError for an open quote, for shell syntax, and for an empty command
  */
@@ -16,14 +16,13 @@ export function commandWords(command: JobFile['command'], location: string): str
   if (typeof command !== 'string') return command.map(String)
   const text = command.trim()
   if (text === '') throw new UsageError(`${location}: the command is empty; specify a program, such as python train.py`)
-  const unquotedText = text.replaceAll(QUOTED, '')
-  if (/['"]/.test(unquotedText))
-    throw new UsageError(`${location}: unclosed quote; close it, or write the command as a list of arguments`)
-  refuseShell(unquotedText, location)
-  const words = text.match(/(?:[^\s'"]+|'[^']*'|"[^"]*")+/g) ?? []
-  return words.map((word) =>
-    word.replaceAll(QUOTED, (_, singleQuoted?: string, doubleQuoted?: string) => singleQuoted ?? doubleQuoted ?? '')
-  )
+  const words = shellWords(text)
+  if (words === undefined)
+    throw new UsageError(
+      `${location}: unclosed quote, or a backslash at the end; correct it, or write the command as a list of arguments`
+    )
+  refuseShell(text.replaceAll(QUOTED, ' '), location)
+  return words
 }
 
 function refuseShell(unquotedText: string, location: string): void {

@@ -1,6 +1,8 @@
 /** Notification targets: the desktop, a user's program, or a webhook. Each is written as one string. */
 import { join, resolve } from 'node:path'
+import { quote } from 'shlex'
 import { homeFolder } from '../disk/user-folders.ts'
+import { QUOTED, shellWords } from '../text/words.ts'
 
 export type Target =
   /** Disables notifications, overriding the setting. */
@@ -13,22 +15,14 @@ export type Target =
 /** Describes the accepted formats in error messages. */
 export const TARGETS = 'desktop, a webhook URL like https://ntfy.sh/my-topic, a program with its arguments, or none'
 
-/** Splits at spaces, except within quotes. No shell is involved. Undefined if a quote is not closed. */
-function wordsOf(text: string): string[] | undefined {
-  const quoted = /'([^']*)'|"([^"]*)"/g
-  if (/['"]/.test(text.replaceAll(quoted, ''))) return undefined
-  const found = text.match(/(?:[^\s'"]+|'[^']*'|"[^"]*")+/g) ?? []
-  return found.map((word) =>
-    word.replaceAll(quoted, (_, singleQuoted?: string, doubleQuoted?: string) => singleQuoted ?? doubleQuoted ?? '')
-  )
-}
+const LISTED_TARGET = new RegExp(`(?:${QUOTED.source}|[^,])+`, 'g')
 
 /**
  * Splits a list of targets at commas, except within quotes. An unclosed quote is kept, so that its target is rejected
  * later.
  */
 export function splitTargets(text: string): string[] {
-  const found = text.match(/(?:[^,'"]|'[^']*'|"[^"]*"|['"])+/g) ?? []
+  const found = text.match(LISTED_TARGET) ?? []
   return found.map((target) => target.trim()).filter((target) => target !== '')
 }
 
@@ -36,7 +30,7 @@ export function splitTargets(text: string): string[] {
 export function parseTarget(text: string): Target | undefined {
   if (text === 'desktop' || text === 'none') return { type: text }
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return webhook(text)
-  const words = wordsOf(text)
+  const words = shellWords(text)
   return words === undefined || words.length === 0 || words[0] === '' ? undefined : { type: 'command', words }
 }
 
@@ -69,14 +63,12 @@ export function absoluteTarget(text: string, folder = '.'): string | undefined {
   const [program = '', ...args] = target.words
   if (!program.includes('/')) return text.trim()
   const path = program.startsWith('~/') ? join(homeFolder(), program.slice(2)) : resolve(folder, program)
-  return [path, ...args].map((word) => (/^[^\s'",]+$/.test(word) ? word : quoted(word))).join(' ')
+  return [path, ...args].map(quoted).join(' ')
 }
 
+/** Also quotes commas, which separate targets. */
 function quoted(word: string): string {
-  // A word can contain both kinds of quote, if it was written as several quoted parts.
-  return (word === '' ? [''] : (word.match(/[^']+|'+/g) ?? []))
-    .map((part) => (part.startsWith("'") ? `"${part}"` : `'${part}'`))
-    .join('')
+  return word.includes(',') && quote(word) === word ? `'${word}'` : quote(word)
 }
 
 /** A short name for logs. Webhook URLs often contain a secret, so only their host is shown. */
