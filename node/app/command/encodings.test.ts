@@ -1,4 +1,4 @@
-/** Each reader of users' files gives the same result in every encoding, or refuses the file and names the encoding. */
+/** Each reader of users' files gives the same result in every encoding, or refuses the file and says why. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -17,13 +17,13 @@ import { toolOf } from '../submit/task-files/detect.ts'
 import { processOutput } from '../terminal/output.ts'
 
 const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, 'utf16le')
-/** By the words with which a refusal names them. */
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
-  'byte-order mark': (text) => Buffer.from(`\uFEFF${text}`),
+  'UTF-8 with a mark': (text) => Buffer.from(`\uFEFF${text}`),
   'UTF-16LE': utf16,
   'UTF-16BE': (text) => utf16(text).swap16(),
   'UTF-32': (text) => utf16(`\0${text.replaceAll(/./gs, '$&\0')}`),
-  'not UTF-8': (text) => Buffer.from(text, 'latin1')
+  'UTF-16 without a mark': (text) => Buffer.from(text, 'utf16le'),
+  'Latin-1': (text) => Buffer.from(text, 'latin1')
 }
 
 function check(
@@ -31,7 +31,7 @@ function check(
   text: string,
   read: (file: string) => unknown,
   expected: unknown,
-  refused = ['UTF-32', 'not UTF-8']
+  refused = ['UTF-32', 'UTF-16 without a mark', 'Latin-1']
 ): void {
   test(`${name} in each encoding`, async (t) => {
     const file = join(mkdtempSync(join(tmpdir(), 'swarm-encodings-')), name)
@@ -39,7 +39,8 @@ function check(
     for (const [encoding, encode] of Object.entries(ENCODINGS)) {
       writeFileSync(file, encode(text))
       const result = await Promise.resolve(file).then(read).catch(String)
-      if (refused.includes(encoding)) t.regex(JSON.stringify(result), new RegExp(encoding))
+      if (refused.includes(encoding))
+        t.regex(JSON.stringify(result), /is not UTF-8 text|starts with a byte-order mark/, encoding)
       else t.deepEqual(result, expected, encoding)
     }
   })
@@ -51,13 +52,13 @@ check('skypilot.yaml', 'run: ls\nenvs: {CITY: Zürich}\n', variables, 'Zürich')
 check('dstack.yaml', 'type: task\ncommands: [ls]\nenv: {CITY: Zürich}\n', variables, 'Zürich')
 check('job.env', 'CITY=Zürich\r\n', (file) => readEnvironment([], [file], {})['CITY'], 'Zürich')
 check('config.json', '{"name": "Zürich"}', readConfigFile, { name: 'Zürich' })
-check('passphrase', 'Zürich\r\n', (file) => readPassphrase(processOutput(false).err, file, false), 'Zürich')
+check('passphrase', 'Zürich, Bern\r\n', (file) => readPassphrase(processOutput(false).err, file, true), 'Zürich, Bern')
 check(
   'pyproject.toml',
   '[build-system]\nrequires = []\n[project]\nname = "a"\n',
   (file) => installableProject(dirname(file)),
   { project: {} },
-  ['UTF-32']
+  ['UTF-32', 'UTF-16 without a mark']
 )
 check(
   'train.sh',
@@ -95,5 +96,5 @@ check(
     return String((await list.read(1).finally(() => list.close())).text)
   },
   'two\n',
-  ['UTF-32']
+  ['UTF-32', 'UTF-16 without a mark']
 )

@@ -1,24 +1,62 @@
 /**
- * Reads user-supplied text files: UTF-8, or UTF-16 with a byte-order mark, which PowerShell's `>` writes. Other
- * encodings are rejected, because guessing could silently corrupt characters.
+ * Turns the bytes of users' files into text. As in the WHATWG standard, a byte-order mark selects UTF-16, which
+ * PowerShell's `>` writes, and everything else is UTF-8. Nothing is guessed, because that could corrupt characters.
  */
-import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
+import { getBOMEncoding, legacyHookDecode, TextDecoder } from '@exodus/bytes/encoding-lite.js'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/**
- * A file that is binary or in an unsupported encoding. The message names the line, and `hint` says how to fix the file.
- */
+/** A file that is binary, or in an unsupported encoding. */
 export class TextFileError extends SwarmError<'ERR_TEXT_FILE'> {
-  override readonly hint: string
+  override readonly hint: string = 'save it as UTF-8, in an editor or with iconv; in Excel, choose "CSV UTF-8"'
+  /** The message without the file's name. */
+  readonly problem: string
+  readonly line: number
 
-  constructor(message: string, hint: string) {
-    super('TextFileError', 'ERR_TEXT_FILE', message)
-    this.hint = hint
+  constructor(name: string, line: number) {
+    const problem = `line ${line} is not UTF-8 text`
+    super('TextFileError', 'ERR_TEXT_FILE', `${name}: ${problem}`)
+    this.problem = problem
+    this.line = line
   }
 }
 
-const SAVE_AS_UTF8_HINT = 'save it as UTF-8'
+export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be'
+
+/** @param start the first bytes of a file */
+export function encodingOf(start: Uint8Array): Encoding {
+  return getBOMEncoding(start) ?? 'utf-8'
+}
+
+/**
+ * Returns a function that decodes a file's chunks in order, without the byte-order mark. It throws `TextFileError` for
+ * invalid bytes, and for NUL: UTF-16 without a mark is often valid UTF-8, with a NUL beside each ASCII character.
+ */
+function chunkDecoder(name: string): (chunk: Uint8Array, isLast: boolean) => string {
+  let decoder: InstanceType<typeof TextDecoder> | undefined
+  let line = 1
+  return (chunk, isLast) => {
+    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true })
+    let text: string
+    try {
+      text = decoder.decode(chunk, { stream: !isLast })
+    } catch {
+      // The chunk may start within a character.
+      const replaced = new TextDecoder(decoder.encoding).decode(chunk).replace(/^\uFFFD+/, '')
+      const invalidIndex = Math.max(0, replaced.search(/[\0\uFFFD]/))
+      throw new TextFileError(name, line + lineBreaksIn(replaced.slice(0, invalidIndex)))
+    }
+    refuseNul(text, name, line)
+    if (!isLast) line += lineBreaksIn(text)
+    return text
+  }
+}
+
+/** @param line the line on which `text` starts @throws TextFileError */
+export function refuseNul(text: string, name: string, line = 1): void {
+  const nulIndex = text.indexOf('\0')
+  if (nulIndex !== -1) throw new TextFileError(name, line + lineBreaksIn(text.slice(0, nulIndex)))
+}
 
 /** Reads a text file. @throws TextFileError, or the error of the file system */
 export function readTextFile(file: string): string {
@@ -26,16 +64,33 @@ export function readTextFile(file: string): string {
 }
 
 /**
- * Decodes a file's bytes, dropping the byte-order mark and converting classic Mac (CR) line endings to LF.
+ * Decodes a whole file, and converts classic Mac (CR) line endings to LF.
  * @param name the file's name in error messages
  * @throws TextFileError
  */
 export function decodeText(bytes: Uint8Array, name: string): string {
-  const text = decodeStrictly(bytes, name)
-  return text.includes('\r') ? text.replaceAll(/\r(?!\n)/g, '\n') : text
+  return chunkDecoder(name)(bytes, true).replaceAll(/\r(?!\n)/g, '\n')
 }
 
-/** Reads a file leniently, for searching. Returns '' on errors, which the file's real reader reports. */
+/** Decodes a file of any size. @throws TextFileError */
+export async function* decodeStream(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<string> {
+  const decode = chunkDecoder(name)
+  for await (const chunk of chunks) yield decode(chunk, false)
+  // Throws if the file ends within a character.
+  decode(new Uint8Array(), true)
+}
+
+/** Replaces invalid bytes with U+FFFD, so the result must not be passed to a job. */
+export function lossyText(bytes: Uint8Array): string {
+  return legacyHookDecode(bytes)
+}
+
+/** Like `lossyText`, but without NUL, so that ASCII is found in any encoding. */
+export function searchableText(bytes: Uint8Array): string {
+  return lossyText(bytes).replaceAll('\0', '')
+}
+
+/** Reads a file for searching. Returns '' on errors, which the file's real reader reports. */
 export function peekText(file: string): string {
   try {
     return searchableText(readFileSync(file))
@@ -44,100 +99,8 @@ export function peekText(file: string): string {
   }
 }
 
-/**
- * Decodes lossily: ASCII is preserved in any encoding, but other characters may be replaced, so the result must not be
- * passed to a job.
- */
-export function searchableText(bytes: Uint8Array): string {
-  const encoding = wideEncodingOf(bytes)
-  const text = new TextDecoder(isUtf16(encoding) ? encoding : 'utf-8').decode(bytes)
-  return encoding === undefined ? text : text.replaceAll(/[\0\uFFFD]/g, '')
-}
-
-/** Patterns over a file's first four bytes, in hex. */
-const WIDE_ENCODINGS = [
-  ['UTF-32', /^(fffe0000|0000feff)/],
-  ['UTF-16LE', /^fffe/],
-  ['UTF-16BE', /^feff/],
-  ['UTF-16 without a byte-order mark', /^(((?!00)..00){2}|(00(?!00)..){2})/]
-] as const
-
-/** Detects UTF-16 or UTF-32 from the start of a file. Undefined for UTF-8 and other ASCII-compatible encodings. */
-export function wideEncodingOf(bytes: Uint8Array): (typeof WIDE_ENCODINGS)[number][0] | undefined {
-  const start = Buffer.from(bytes.subarray(0, 4)).toString('hex')
-  return WIDE_ENCODINGS.find(([, pattern]) => pattern.test(start))?.[0]
-}
-
-export function isUtf16(encoding: string | undefined): encoding is 'UTF-16LE' | 'UTF-16BE' {
-  return encoding === 'UTF-16LE' || encoding === 'UTF-16BE'
-}
-
-export function withoutUtf8Bom(bytes: Buffer): Buffer {
-  return bytes.toString('hex', 0, 3) === 'efbbbf' ? bytes.subarray(3) : bytes
-}
-
-/**
- * Transcodes a stream from UTF-16 to UTF-8. UTF-8 input passes through without validation.
- * @throws TextFileError
- */
-export async function* asUtf8(chunks: AsyncIterable<Buffer>, name: string): AsyncGenerator<Buffer> {
-  let decode: ReturnType<typeof utf16Decoder> | undefined
-  let isFirst = true
-  for await (const chunk of chunks) {
-    const encoding = isFirst ? wideEncodingOf(chunk) : undefined
-    isFirst = false
-    if (isUtf16(encoding)) decode = utf16Decoder(encoding, name)
-    else if (encoding !== undefined) throw new TextFileError(`${name}: this is ${encoding}`, SAVE_AS_UTF8_HINT)
-    yield decode === undefined ? chunk : Buffer.from(decode(chunk, true))
-  }
-  // Throws if the file ends within a character.
-  decode?.(new Uint8Array())
-}
-
-function decodeStrictly(bytes: Uint8Array, name: string): string {
-  const encoding = wideEncodingOf(bytes)
-  if (encoding === 'UTF-32') throw new TextFileError(`${name}: this is UTF-32`, SAVE_AS_UTF8_HINT)
-  if (isUtf16(encoding)) return utf16Decoder(encoding, name)(bytes)
-  // ASCII text in UTF-16 is also valid UTF-8, with a NUL byte beside each character.
-  const nulIndex = bytes.indexOf(0)
-  if (nulIndex !== -1)
-    throw new TextFileError(
-      `${name}, line ${lineAt(bytes, nulIndex)}: found a NUL byte; the file is binary, or UTF-16 without a byte-order mark`,
-      SAVE_AS_UTF8_HINT
-    )
-  if (isUtf8(bytes)) return new TextDecoder().decode(bytes)
-  throw new TextFileError(
-    `${name}, line ${firstInvalidLine(bytes)}: this is not UTF-8`,
-    `${SAVE_AS_UTF8_HINT}; for a file from Windows: iconv -f WINDOWS-1252 -t UTF-8 OLD > NEW`
-  )
-}
-
-function utf16Decoder(encoding: string, name: string): (bytes: Uint8Array, stream?: boolean) => string {
-  const decoder = new TextDecoder(encoding, { fatal: true })
-  return (bytes, stream = false) => {
-    try {
-      return decoder.decode(bytes, { stream })
-    } catch {
-      throw new TextFileError(`${name}: the file starts as UTF-16 but contains invalid UTF-16`, SAVE_AS_UTF8_HINT)
-    }
-  }
-}
-
-/** The 1-based line number of a byte offset. */
-function lineAt(bytes: Uint8Array, offset: number): number {
-  let line = 1
-  for (let at = bytes.indexOf(10); at !== -1 && at < offset; at = bytes.indexOf(10, at + 1)) line++
-  return line
-}
-
-/** In UTF-8 a line feed byte is never part of another character, so each line can be validated separately. */
-function firstInvalidLine(bytes: Uint8Array): number {
-  let line = 1
-  let from = 0
-  for (;;) {
-    const end = bytes.indexOf(10, from)
-    if (end === -1 || !isUtf8(bytes.subarray(from, end))) return line
-    from = end + 1
-    line++
-  }
+export function lineBreaksIn(text: string): number {
+  let count = 0
+  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count++
+  return count
 }

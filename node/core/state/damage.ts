@@ -1,5 +1,6 @@
 /** Detects corrupt state files, and distinguishes them from settings with a user's typo. */
 import { createPrivateKey, createPublicKey } from 'node:crypto'
+import { lossyText, searchableText } from '../disk/text-file.ts'
 import { StoredNetworkSecrets } from './secrets-file.ts'
 import { tryParseJson } from '../text/json.ts'
 import { parseState } from './parse.ts'
@@ -7,20 +8,13 @@ import { parseState } from './parse.ts'
 /** Returns whether a file's content is corrupt. `copy` is its last good copy, if there is one. */
 export type DamageTest = (bytes: Buffer, copy?: Buffer) => boolean
 
-/**
- * The first bytes of UTF-16 JSON, in hex: a byte-order mark, or a brace. Such a file is full of NUL bytes without being
- * corrupt.
- */
-const UTF16_PREFIXES = ['fffe', 'feff', '7b00', '007b']
+/** A crash can leave a run of zeros, which no text has. */
+const ZEROED = Buffer.alloc(4)
 /** Matches a JSON object in Swarm's formatting that is truncated mid-line. */
 const TRUNCATED_JSON = /^\{\n {2}"[^}]*[^}\n]$/
 
 /** PKCS #8 header of an Ed25519 seed (RFC 8410). */
 export const PKCS8_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
-
-function isUtf16(bytes: Buffer): boolean {
-  return UTF16_PREFIXES.includes(bytes.toString('hex', 0, 2)) && !bytes.includes(Buffer.alloc(4))
-}
 
 export function isJson(bytes: Buffer): boolean {
   return tryParseJson(new TextDecoder().decode(bytes)) !== undefined
@@ -45,9 +39,11 @@ export const isDamagedSecrets: DamageTest = (bytes, copy) => {
  * For hand-edited JSON. A typo does not count as corruption, because the user would rather fix it than lose the edit.
  */
 export const isDamagedSettings: DamageTest = (bytes, copy) => {
-  if (isUtf16(bytes) || isJson(bytes)) return false
-  const text = bytes.toString('utf8')
-  if (text.trim() === '' || bytes.includes(0)) return true
+  if (bytes.includes(ZEROED)) return true
+  // Valid JSON in an unsupported encoding is an edit too.
+  if (tryParseJson(searchableText(bytes)) !== undefined) return false
+  const text = lossyText(bytes)
+  if (text.trim() === '' || text.includes('\0')) return true
   return copy === undefined ? TRUNCATED_JSON.test(text) : copy.subarray(0, bytes.length).equals(bytes)
 }
 
@@ -58,6 +54,6 @@ export const isDamagedKey: DamageTest = (bytes) => {
   const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEADER, seed]), format: 'der', type: 'pkcs8' })
   const publicHex = createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-32).toString('hex')
   const pair = seed.toString('hex') + publicHex
-  // Older versions of libp2p wrote the public key twice.
+  // libp2p also accepts a key in which the public key appears twice.
   return ![`08011240${pair}`, `08011260${pair}${publicHex}`].includes(bytes.toString('hex'))
 }

@@ -5,6 +5,7 @@ import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, shownName } from './byte-names.ts'
 import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, IncludedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
+import { scannedText } from './scanned-text.ts'
 
 /** @param file an absolute path, because directories above the upload matter too, as in `~/.docker/config.json` */
 export async function isCredentialFile(file: string): Promise<boolean> {
@@ -12,9 +13,7 @@ export async function isCredentialFile(file: string): Promise<boolean> {
     const found = await stat(bytesOf(file)).catch(() => undefined)
     if (found?.isFile() !== true || found.size > maxBytes) return ''
     // An unreadable file cannot be uploaded either.
-    const text = await readFile(bytesOf(file), 'latin1').catch(() => '')
-    // Strip NUL bytes, so that patterns also match the UTF-16 that PowerShell writes.
-    return text.replaceAll('\0', '')
+    return await readFile(bytesOf(file)).then(scannedText, () => '')
   })
 }
 

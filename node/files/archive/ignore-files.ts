@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { cachedScan } from '../../core/disk/scan-cache.ts'
-import { decodeText } from '../../core/disk/text-file.ts'
+import { decodeText, lossyText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, shownName } from './byte-names.ts'
 import { gitSettings, isRepository, repositoryOf, trackedPaths } from './git-repository.ts'
 import {
@@ -60,11 +60,12 @@ export async function readPatterns(file: string): Promise<string> {
   try {
     return decodeText(bytes, shownName(file))
   } catch (error) {
-    // Git compares bytes, so any encoding works, except UTF-16 (recognized by its NUL bytes), which matches no name.
+    // Git compares bytes, so any encoding works. But a pattern with NUL bytes matches no name.
     if (file.endsWith('/.gitignore') && !bytes.includes(0)) return nameOf(Buffer.from(bytes))
-    const text = new TextDecoder().decode(bytes)
+    const text = lossyText(bytes)
     const isComment = (line: string): boolean => line.startsWith('#')
-    if (text.split('\n').every((line) => isComment(line) || !/[\0\uFFFD]/.test(line))) return text
+    // Only comments may have invalid bytes.
+    if (!bytes.includes(0) && text.split('\n').every((line) => isComment(line) || !line.includes('\uFFFD'))) return text
     throw error
   }
 }

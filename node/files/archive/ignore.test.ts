@@ -21,10 +21,15 @@ test('an ignore file that PowerShell wrote keeps its files at home', async (t) =
 })
 
 test('a pattern that is not UTF-8 is refused, since it would match nothing', async (t) => {
-  const message = /\.swarmignore, line 2: this is not UTF-8$/
+  const message = /\.swarmignore: line 2 is not UTF-8 text$/
   await t.throwsAsync(rulesOf(t, Buffer.from('a\nschlüssel.txt\n', 'latin1')), { instanceOf: TextFileError, message })
   const rules = await rulesOf(t, Buffer.from('# für Schlüssel\n*.key\n', 'latin1'))
   t.true(rules.ignores('a.key', false), 'a comment may have any letters')
+})
+
+test('an ignore file with NUL bytes is refused, since its patterns would match nothing', async (t) => {
+  for (const name of ['.swarmignore', '.gitignore'])
+    await t.throwsAsync(rulesOf(t, Buffer.from('keys.txt\r\n', 'utf16le'), name), { instanceOf: TextFileError })
 })
 
 test('a Latin-1 pattern in .gitignore matches the same bytes, as in git', async (t) => {

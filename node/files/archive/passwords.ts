@@ -13,6 +13,7 @@ import { isCredentialFile } from './credential-files.ts'
 import { anyOf, LITERAL_LOGIN, IncludedCredentials } from './credentials.ts'
 import { readPatterns } from './ignore-files.ts'
 import { createSettledCheck, stampOf } from './pack-cache.ts'
+import { scannedText } from './scanned-text.ts'
 
 /** Config files of package managers and build tools. They are scanned first, and have a higher size limit. */
 const TOOL_CONFIG_PATTERN = anyOf(
@@ -116,8 +117,7 @@ function ignoreAdvice(name: string): string {
 
 function textOf(file: string | Buffer): string {
   try {
-    // PowerShell writes UTF-16.
-    return readFileSync(file, 'latin1').replaceAll('\0', '')
+    return scannedText(readFileSync(file))
   } catch {
     // An unreadable file cannot be uploaded either.
     return ''

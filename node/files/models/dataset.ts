@@ -66,7 +66,7 @@ export async function downloadFile(
 
 function frontMatter(readme: string): unknown {
   try {
-    return parse(/^\uFEFF?---\r?\n(.*?)\n---/s.exec(readme)?.[1] ?? '', { logLevel: 'error' })
+    return parse(/^---\r?\n(.*?)\n---/s.exec(readme.trimStart())?.[1] ?? '', { logLevel: 'error' })
   } catch {
     return undefined
   }

@@ -1,5 +1,6 @@
 """What pixi's manifest declares for the default environment on one platform."""
 
+import json
 from pathlib import Path
 
 import tomllib
@@ -66,7 +67,7 @@ class Manifest:
 
 def read_toml(path: Path) -> Json:
     data = path.read_bytes()
-    return dict(tomllib.loads(data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")))
+    return dict(tomllib.loads(data.decode(json.detect_encoding(data))))
 
 
 def tables(specs: Json) -> dict[str, Json]:

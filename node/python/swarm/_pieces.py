@@ -5,7 +5,6 @@ Use `swarm.pieces()` in programs that load a model first. Other programs are sim
 
 from __future__ import annotations
 
-import codecs
 import contextlib
 import http.client
 import json
@@ -68,9 +67,11 @@ class Piece:
     def text(self) -> str:
         """The content as text, decoded from UTF-8, or from UTF-16 with a byte-order mark. The mark is stripped."""
         data = self.data
-        if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-            return data.decode("utf-32")
-        return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+        # Three bytes hold a byte-order mark, and are too few for json to guess an encoding without one.
+        text = data.decode(json.detect_encoding(data[:3]))
+        if "\0" in text:
+            raise ValueError(f"{self.path or f'piece {self.number}'} is not UTF-8 text: save it as UTF-8, or read piece.data")
+        return text
 
     @property
     def lines(self) -> list[str]:

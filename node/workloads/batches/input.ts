@@ -1,5 +1,4 @@
 /** Parses and validates a batch's input file, with OpenAI's error codes. */
-import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import { TextFileError } from '../../core/disk/text-file.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
@@ -35,9 +34,8 @@ export async function checkInput(
     return await checkLines(path, endpoint, modelErrorOf)
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error
-    return {
-      errors: [{ code: 'invalid_json_line', message: `${error.message}; ${error.hint}.`, param: null, line: null }]
-    }
+    const message = `${error.message}; ${error.hint}.`
+    return { errors: [{ code: 'invalid_json_line', message, param: null, line: error.line }] }
   }
 }
 
@@ -108,7 +106,6 @@ function parseLine({ bytes, number: line }: Line, endpoint: string): { customId:
   })
   if (bytes === undefined)
     return lineError('invalid_request', `This line is longer than ${MAX_BODY_BYTES / 1024 / 1024} MiB.`)
-  if (!isUtf8(bytes)) return lineError('invalid_json_line', 'This line is not UTF-8. Save the file as UTF-8.')
   const fields = tryParseJsonObject(bytes)
   if (fields === undefined || Array.isArray(fields))
     return lineError('invalid_json_line', 'This line is not parseable as valid JSON.')

@@ -1,6 +1,6 @@
 /** Streams the lines of a file of any size. */
 import { createReadStream } from 'node:fs'
-import { asUtf8, withoutUtf8Bom } from '../../core/disk/text-file.ts'
+import { decodeStream } from '../../core/disk/text-file.ts'
 
 const CHUNK_BYTES = 256 * 1024
 const NEWLINE = 0x0a
@@ -21,13 +21,14 @@ export function linesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
   return splitLines(readChunks(path), maxBytes)
 }
 
-/**
- * Yields the lines of a user's file, converting UTF-16 to UTF-8. The BOM is stripped from every line, because
- * concatenated files have several. @throws TextFileError
- */
+/** Yields the lines of a user's file, as UTF-8. @throws TextFileError */
 export async function* textLinesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
-  for await (const line of splitLines(asUtf8(readChunks(path), 'The input file'), maxBytes))
-    yield { ...line, bytes: line.bytes && withoutUtf8Bom(line.bytes) }
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for await (const text of decodeStream(readChunks(path), 'The input file')) yield Buffer.from(text)
+  }
+  // Trimming also removes the byte-order marks of files that were concatenated.
+  for await (const line of splitLines(chunks(), maxBytes))
+    yield { ...line, bytes: line.bytes && Buffer.from(line.bytes.toString().trimStart()) }
 }
 
 async function* readChunks(path: string): AsyncGenerator<Buffer> {

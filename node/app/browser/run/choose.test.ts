@@ -25,3 +25,11 @@ test('what `swarm run` leaves out is not uploaded', async (t) => {
   )
   t.is(leftOut, 8)
 })
+
+test('ignore files and credentials are read in UTF-16 too', async (t) => {
+  const utf16 = (path: string, text: string) => ({ path, file: new File([Buffer.from(text, 'utf16le')], path) })
+  const requirements = utf16('requirements.txt', '\uFEFF--index-url https://ann:s3cret@example.org/simple\r\n')
+  const chosen = await chooseFiles([utf16('.swarmignore', '\uFEFFa.csv\r\n'), utf16('a.csv', ''), requirements])
+  t.like(chosen, { leftOut: 2, credentials: ['requirements.txt'] })
+  await t.throwsAsync(chooseFiles([utf16('.swarmignore', 'a.csv\r\n')]), { message: /not UTF-8 text/ })
+})

@@ -1,6 +1,8 @@
 /** Selects the files to upload from a directory, with the same rules as `swarm run`. */
+import { legacyHookDecode } from '@exodus/bytes/encoding-browser.js'
 import { credentialNames, isCredential } from '../../../files/archive/credentials.ts'
 import { VENV_MARKER_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
+import { scannedText } from '../../../files/archive/scanned-text.ts'
 
 /** A file and its path, relative to the directory that the user dropped or picked. */
 export interface DroppedFile {
@@ -20,7 +22,7 @@ export interface UploadSelection {
 export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSelection> {
   const ignoreFileTexts = new Map<string, string>()
   for (const { path, file } of all)
-    if (IGNORE_FILES.includes(nameOf(path))) ignoreFileTexts.set(path, await textOf(file))
+    if (IGNORE_FILES.includes(nameOf(path))) ignoreFileTexts.set(path, await readPatterns({ path, file }))
   const virtualenvDirs = new Set(
     all.filter(({ path }) => nameOf(path) === VENV_MARKER_FILE).map(({ path }) => folderOf(path))
   )
@@ -46,7 +48,8 @@ export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSe
   for (const { path, file } of all) {
     const local = rulesOf(folderOf(path))
     if (local === undefined || local.ignores(nameOf(path), false)) continue
-    const read = async (maxBytes: number): Promise<string> => (file.size > maxBytes ? '' : await file.text())
+    const read = async (maxBytes: number): Promise<string> =>
+      file.size > maxBytes ? '' : scannedText(await bytesOf(file))
     // The picked directory may itself be `.aws`, and only `webkitRelativePath` includes its name.
     const isSecret = await isCredential(file.webkitRelativePath || path, read)
     if (isSecret && !local.namesCredential(nameOf(path))) credentials.push(path)
@@ -55,11 +58,15 @@ export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSe
   return { files, leftOut: all.length - files.length, credentials: credentialNames(credentials) }
 }
 
-/** Detects UTF-16, which PowerShell writes and `File.text` cannot decode. */
-async function textOf(file: File): Promise<string> {
-  const bytes = new Uint8Array(await file.arrayBuffer())
-  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
-  return new TextDecoder(encoding).decode(bytes)
+/** @throws Error for NUL, since such patterns match nothing, and the ignored files would be uploaded */
+async function readPatterns({ path, file }: DroppedFile): Promise<string> {
+  const text = legacyHookDecode(await bytesOf(file))
+  if (text.includes('\0')) throw new Error(`${path} is not UTF-8 text; save it as UTF-8`)
+  return text
+}
+
+async function bytesOf(file: File): Promise<Uint8Array> {
+  return new Uint8Array(await file.arrayBuffer())
 }
 
 function nameOf(path: string): string {

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { decodeText } from '../../../core/disk/text-file.ts'
+import { decodeText, lossyText } from '../../../core/disk/text-file.ts'
 import { backgroundError, UsageError } from '../../command/errors.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { canAsk, isInteractive } from '../../terminal/question.ts'
@@ -21,7 +21,7 @@ export async function readPassphrase(err: Sink, file: string | undefined, isNew:
     if (!canAsk(terminal)) throw backgroundError('there is no passphrase', 'add --passphrase-file PATH')
     return await promptForPassphrase(err, isNew)
   }
-  if (file !== undefined) return validatePassphrase(await readLine(file), isNew)
+  if (file !== undefined) return validatePassphrase(await readLine(file, isNew), isNew)
   throw new UsageError(
     'there is no terminal to ask for the passphrase',
     'add --passphrase-file PATH, or --passphrase-file - to read it from stdin'
@@ -35,7 +35,7 @@ function validatePassphrase(passphrase: string, isNew: boolean): string {
   return passphrase
 }
 
-async function readLine(file: string): Promise<string> {
+async function readLine(file: string, isNew: boolean): Promise<string> {
   let bytes = Buffer.alloc(0)
   try {
     for await (const chunk of file === '-' ? process.stdin : createReadStream(file)) {
@@ -47,14 +47,12 @@ async function readLine(file: string): Promise<string> {
     const { code } = error as NodeJS.ErrnoException
     throw new UsageError(`cannot read the passphrase file (${code})`, 'check the path after --passphrase-file')
   }
-  // Accept any valid UTF-8, even with NUL bytes, since an existing backup may have been encrypted with it.
-  const text =
-    isUtf8(bytes) || bytes.length > MAX_BYTES
-      ? new TextDecoder().decode(bytes)
-      : decodeText(bytes, 'the passphrase file')
+  const notOneLine = new UsageError(`the passphrase must be one line of UTF-8 text, of at most ${MAX_BYTES} bytes`)
+  if (bytes.length > MAX_BYTES) throw notOneLine
+  // An existing backup may have been encrypted with any valid UTF-8, even with NUL bytes.
+  const text = !isNew && isUtf8(bytes) ? lossyText(bytes) : decodeText(bytes, 'the passphrase file')
   const line = text.replace(/[\r\n]+$/, '')
-  if (bytes.length > MAX_BYTES || /[\r\n]/.test(line))
-    throw new UsageError(`the passphrase must be one line of UTF-8 text, of at most ${MAX_BYTES} bytes`)
+  if (/[\r\n]/.test(line)) throw notOneLine
   return line
 }
 

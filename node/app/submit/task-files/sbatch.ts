@@ -1,5 +1,6 @@
 /** Reads the `#SBATCH` lines of a batch script. */
-import { decodeText, wideEncodingOf, withoutUtf8Bom } from '../../../core/disk/text-file.ts'
+import { decodeText } from '../../../core/disk/text-file.ts'
+import { QUOTED, shellWords } from '../../../core/text/words.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { type Conversion, splitWords } from './conversion.ts'
 
@@ -49,10 +50,10 @@ export function readBatchScript(task: Conversion): BatchScript {
   const { file } = task
   const bytes = readGivenBytes(file)
   const text = decodeText(bytes, file)
-  // Providers run the file unchanged, so its encoding matters.
-  const encoding = withoutUtf8Bom(bytes) === bytes ? wideEncodingOf(bytes) : 'UTF-8 with a byte-order mark'
-  if (encoding !== undefined) task.refuse(file, `it is ${encoding}, which a shell cannot run; convert it with dos2unix`)
   if (!text.startsWith('#!')) task.refuse(`${file}:1`, 'a batch script starts with its interpreter; add #!/bin/bash')
+  // Providers run the file's bytes, not the decoded text.
+  else if (bytes.indexOf('#!') !== 0)
+    task.refuse(file, 'it starts with a byte-order mark, which a shell cannot run; convert it with dos2unix')
   if (text.includes('\r\n')) task.refuse(file, 'it has Windows line endings; convert it with dos2unix')
   const options = new Map<string, string>()
   const locations = new Map<string, string>()
@@ -65,7 +66,11 @@ export function readBatchScript(task: Conversion): BatchScript {
       task.notes.push(`${location}: #SBATCH after the first command is ignored, as in Slurm`)
       continue
     }
-    const words = wordsOf(line.slice('#SBATCH'.length))
+    const words = shellWords(withoutComment(line.slice('#SBATCH'.length)))
+    if (words === undefined) {
+      task.refuse(location, 'it has an unclosed quote, or a backslash at the end; correct it')
+      continue
+    }
     for (let word = words.shift(); word !== undefined; word = words.shift()) {
       const [, optionName, inlineValue] = /^--([a-z-]+)(?:=(.*))?$/.exec(word) ?? /^-(\w)(.+)?$/.exec(word) ?? []
       if (optionName === undefined) {
@@ -80,9 +85,10 @@ export function readBatchScript(task: Conversion): BatchScript {
   return { text, options: Object.fromEntries(options), at: (option) => locations.get(option) ?? file }
 }
 
-function wordsOf(line: string): string[] {
-  const words = line.match(/#.*|(?:"[^"]*"|'[^']*'|[^\s#])+/g) ?? []
-  return words.filter((word) => !word.startsWith('#')).map((word) => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2'))
+/** A `#` outside of quotes starts a comment, even within a word. */
+function withoutComment(line: string): string {
+  const start = line.replaceAll(QUOTED, (quoted) => ' '.repeat(quoted.length)).indexOf('#')
+  return start === -1 ? line : line.slice(0, start)
 }
 
 /** Reads `M`, `M:S`, `H:M:S`, `D-H`, `D-H:M` and `D-H:M:S`. Slurm rounds up to minutes. NaN for other text. */

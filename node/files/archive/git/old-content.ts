@@ -11,6 +11,7 @@ import { hadSecret } from '../include/included.ts'
 import { secretIn } from '../passwords.ts'
 import type { GitReader } from './reader.ts'
 import type { GitObject, GitState } from './state.ts'
+import { scannedText } from '../scanned-text.ts'
 
 const MAX_BYTES = 32 << 20
 const MAX_NAMES = 5
@@ -94,7 +95,6 @@ function createIgnoreCheck(root: string): (path: string, isTracked: boolean) => 
 
 /** Stricter than for an upload: the user cannot see this content, and may have changed the file to remove a secret. */
 async function isSecret(file: string, { content }: GitObject): Promise<boolean> {
-  // PowerShell writes UTF-16.
-  const text = Buffer.from(content, 'base64').toString('latin1').replaceAll('\0', '')
+  const text = scannedText(Buffer.from(content, 'base64'))
   return hadSecret(file, text) || secretIn(text, true) !== undefined || (await isCredential(file, async () => text))
 }

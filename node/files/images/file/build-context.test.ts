@@ -8,9 +8,9 @@ import { imageWarnings } from './build.ts'
 test('a file that builders would misread is refused with its encoding', async (t) => {
   const wide = (text: string): Buffer => Buffer.from(text, 'utf16le')
   for (const [name, bytes, message] of [
-    ['.dockerignore', wide('\uFEFFprivate.csv\r\n'), /\.dockerignore is UTF-16LE/],
-    ['.dockerignore', Buffer.concat([Buffer.from('.git\n'), wide('private.csv\r\n')]), /is partly UTF-16/],
-    ['Dockerfile', wide('\uFEFFFROM scratch\r\n'), /Dockerfile is UTF-16LE/]
+    ['.dockerignore', wide('\uFEFFprivate.csv\r\n'), /\.dockerignore: line 1 is not UTF-8 text/],
+    ['.dockerignore', Buffer.concat([Buffer.from('.git\n'), wide('private.csv\r\n')]), /line 2 is not UTF-8 text/],
+    ['Dockerfile', wide('\uFEFFFROM scratch\r\n'), /Dockerfile: line 1 is not UTF-8 text/]
   ] as const) {
     const folder = folderWith(t)
     writeFileSync(join(folder, name), bytes)

@@ -6,10 +6,9 @@ import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } fr
 import { join, posix } from 'node:path'
 import ignore from 'ignore'
 import { linkOrCopy } from '../../../core/disk/hard-link.ts'
-import { peekText, wideEncodingOf } from '../../../core/disk/text-file.ts'
+import { lossyText, peekText, refuseNul } from '../../../core/disk/text-file.ts'
 import { CredentialFilter } from '../../archive/credential-files.ts'
 import { isNodeFolder, NODE_FOLDER_SKIP_REASON } from '../../archive/node-folder.ts'
-import { ImageError, ImageErrorCode } from '../errors.ts'
 
 export const DOCKERFILES = ['Dockerfile', 'Containerfile']
 /** Builders differ in which of these they use. */
@@ -79,19 +78,15 @@ export function swarmignoreWarnings(folder: string, { entries, copiesAll }: Buil
 }
 
 /**
- * Returns `[text]`, or `[]` if the file is missing. Throws for UTF-16 and similar encodings, because a builder would
- * skip the unreadable patterns and copy the files that they exclude.
+ * Returns `[text]`, or `[]` if the file is missing. Builders read bytes, so they would skip patterns in UTF-16, and copy
+ * the files that those exclude.
+ * @throws TextFileError
  */
 async function readTextIfExists(file: string): Promise<string[]> {
   const bytes = await readFile(file).catch(() => undefined)
   if (bytes === undefined) return []
-  // PowerShell's `>>` appends UTF-16 to any file.
-  const encoding = wideEncodingOf(bytes) ?? (bytes.includes(0) ? 'partly UTF-16' : undefined)
-  if (encoding === undefined) return [new TextDecoder().decode(bytes)]
-  throw new ImageError(
-    ImageErrorCode.build,
-    `${file} is ${encoding}, which image builders cannot read: save it as UTF-8`
-  )
+  refuseNul(bytes.toString(), file)
+  return [lossyText(bytes)]
 }
 
 /**

@@ -80,7 +80,7 @@ for (const [what, files, message] of [
   [
     'Windows-1252',
     { 'a.txt': '-r b.txt', 'b.txt': Buffer.from('# ü', 'latin1') },
-    /b\.txt, line 1: this is not UTF-8: save/
+    /b\.txt: line 1 is not UTF-8 text; save/
   ],
   ['a mistake in a file that is named', { 'a.txt': 'a\n-r b.txt', 'b.txt': 'b\n-e .' }, /^b\.txt, line 2: '-e \.': /],
   ['a project file', { 'pyproject.toml': '[project]' }, /is not a requirements file; create one with `uv export/],

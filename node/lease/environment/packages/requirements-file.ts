@@ -88,7 +88,7 @@ async function readText(file: string, topFile: string): Promise<string> {
     return decodeText(await readFile(file), file)
   } catch (cause) {
     if (cause instanceof LayerError) throw cause
-    if (cause instanceof TextFileError) throw requirementsError(`${cause.message}: ${cause.hint}`, cause)
+    if (cause instanceof TextFileError) throw requirementsError(`${cause.message}; ${cause.hint}`, cause)
     const { code } = cause as NodeJS.ErrnoException
     const includedNote = file === resolve(topFile) ? '' : `, which ${topFile} or a file in it names,`
     throw requirementsError(`requirements file ${file}${includedNote} cannot be read (${code})`, cause)

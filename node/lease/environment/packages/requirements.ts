@@ -74,7 +74,7 @@ export interface LogicalLine {
 
 const SECTION_PREFIX = '# swarm: lines of '
 
-/** The header before the lines of an included file. Older versions of Swarm read it as a comment. */
+/** The header before the lines of an included file. */
 export function sectionHead(file: string): string {
   return `${SECTION_PREFIX}${file}`
 }
@@ -82,7 +82,7 @@ export function sectionHead(file: string): string {
 /** Splits a file into lines without comments. A line that ends in a backslash is joined with the next. */
 export function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = []
-  const rows = text.replace(/^\uFEFF/, '').split(/\r?\n/)
+  const rows = text.split(/\r?\n/)
   let file: string | undefined = undefined
   let sectionOffset: number = 0
   /** The parts of the line that is being joined. */
@@ -217,10 +217,7 @@ const REJECTED_OPTIONS: ReadonlyArray<readonly [names: readonly string[], reason
   [['--global-option', '--install-option', '--build-option', '--use-pep517', '--no-use-pep517'], BUILD_OPTION_REASON],
   [['--require-hashes'], 'hashes are checked wherever a line has one: delete the line'],
   [['--pre'], 'pin the version you want instead, like torch==2.14.0rc1'],
-  [
-    ['-r', '--requirement', '-c', '--constraint'],
-    'the requester must inline that file, but runs an older version of Swarm'
-  ]
+  [['-r', '--requirement', '-c', '--constraint'], 'providers cannot read that file: copy its lines here']
 ]
 
 /** Explains why an option is rejected. */

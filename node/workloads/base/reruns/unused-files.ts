@@ -5,6 +5,7 @@
  */
 import { readFile, readlink } from 'node:fs/promises'
 import { basename, dirname, extname, join, matchesGlob, relative } from 'node:path'
+import { searchableText } from '../../../core/disk/text-file.ts'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { PYTHON_SHEBANG, readCommand } from '../../../files/project/command.ts'
@@ -259,7 +260,6 @@ function hasWords(words: ReadonlySet<string>, name: string): boolean {
   return wordsOf(name).every((word) => words.has(word))
 }
 
-/** Reads a file as text. NUL bytes are removed, so that names in a UTF-16 file are found too. */
 async function textOf(dir: string, path: string): Promise<string> {
-  return (await readFile(pathIn(dir, path), 'utf8')).replaceAll(/[\0\uFEFF]/g, '')
+  return searchableText(await readFile(pathIn(dir, path)))
 }

@@ -2,10 +2,10 @@
  * Reads JSONL, a JSON array, and objects that span lines as `jq` prints them. It only finds where each object ends, and
  * leaves the parsing to `parseExact`: streaming parsers keep neither line numbers nor the order of keys.
  */
+import { lineBreaksIn } from '../../../core/disk/text-file.ts'
 import { ExamplesError, excerpt } from './errors.ts'
 import { type Fields, parseExact } from './exact-json.ts'
 import { MAX_ROW_CHARS, type Row } from './row.ts'
-import { lineBreaksIn } from './text-chunks.ts'
 
 const FORMAT_HINT = 'write one JSON object per line, or one array of objects'
 

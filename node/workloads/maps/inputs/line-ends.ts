@@ -1,4 +1,5 @@
 /** Finds the line ends in a file. In CSV and TSV files, a line feed inside a quoted field does not end a line. */
+import type { Encoding } from '../../../core/disk/text-file.ts'
 
 const LINE_FEED = 0x0a
 const QUOTE = 0x22
@@ -6,20 +7,13 @@ const BYTE_ORDER_MARK = 0xfeff
 /** The field separators: comma, semicolon and tab. */
 const SEPARATORS = [0x2c, 0x3b, 0x09]
 
-export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be'
-
-/** Detects UTF-16 by its BOM. Any other file is passed on byte for byte, whatever its encoding. */
-export function encodingOf([first, second]: Uint8Array): Encoding {
-  if (first === 0xff && second === 0xfe) return 'utf-16le'
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
-}
-
 /**
  * Takes a file's chunks in order, and returns the offset after each line end in the chunk. All chunks but the last must
  * have an even length.
  */
 export type LineFinder = (chunk: Buffer) => number[]
 
+/** Works on the file's own bytes, because a piece is identified by them, and read again by its offset. */
 export function lineFinder(encoding: Encoding, isTable: boolean): LineFinder {
   if (encoding === 'utf-8' && !isTable) return afterLineFeeds
   const width = encoding === 'utf-8' ? 1 : 2

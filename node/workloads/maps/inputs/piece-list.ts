@@ -3,9 +3,10 @@ import { hash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, openSync, readSync, type Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { type Encoding, encodingOf } from '../../../core/disk/text-file.ts'
 import { originalPath } from '../../../files/archive/ignore-files.ts'
 import type { WorkloadError } from '../../base/errors.ts'
-import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
+import { type LineFinder, lineFinder } from './line-ends.ts'
 import { type InputFile, isTable, type Source, mapInputError } from './sources.ts'
 
 const LINE_FEED = 0x0a
@@ -201,17 +202,9 @@ class LineReader {
     if (fstatSync(this.#fd).mtimeMs !== changedAt && originalPath(path) === path) throw fileChangedError(this.#file)
     const raw = Buffer.concat([headerBytes], headerBytes.length + bytes)
     readSync(this.#fd, raw, headerBytes.length, bytes, start)
-    const text = this.#encoding === 'utf-8' ? raw : this.#asUtf8(raw)
+    // UTF-16 is converted, because only the first piece has the byte-order mark by which a program could detect it.
+    const text = this.#encoding === 'utf-8' ? raw : Buffer.from(new TextDecoder(this.#encoding).decode(raw))
     return text.at(-1) === LINE_FEED ? text : Buffer.concat([text, Buffer.of(LINE_FEED)])
-  }
-
-  /** Converts to UTF-8, because only the first piece has the BOM that a program needs to detect UTF-16. */
-  #asUtf8(raw: Buffer): Buffer {
-    try {
-      return Buffer.from(new TextDecoder(this.#encoding, { fatal: true }).decode(raw))
-    } catch {
-      throw mapInputError(`${this.#file.path} starts as UTF-16 but contains invalid UTF-16: save it as UTF-8`)
-    }
   }
 
   close(): void {

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
-import { isUtf16, wideEncodingOf } from '../../../core/disk/text-file.ts'
+import { decodeStream, encodingOf, lossyText, refuseNul, TextFileError } from '../../../core/disk/text-file.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { WorkloadError } from '../../base/errors.ts'
@@ -22,7 +22,7 @@ export interface InputFile {
   /** Its modification time in ms. */
   changedAt: number
   isExecutable?: true
-  /** Its SHA-256, and the file's metadata stamp at the time of hashing. Absent in maps from 0.3.0. */
+  /** Its SHA-256, and the file's metadata stamp at the time of hashing. Absent until it has been hashed. */
   content?: { digest: string; stamp: string }
 }
 
@@ -43,6 +43,8 @@ export const NUMBER_RANGE = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
 export const PIPE_PATH = /^(?:\/dev\/(?:stdin$|fd\/)|\/proc\/self\/)/
 /** A larger range is probably a typo. */
 const MAX_PIECES = 10_000_000
+/** As git does, a file counts as binary if this many bytes at its start include a NUL. */
+const START_BYTES = 8000
 /** The magic bytes, in hexadecimal, of binary formats that often hold tables or text. */
 const BINARY_FORMATS: Record<string, RegExp> = {
   gzip: /^1f8b/,
@@ -195,18 +197,24 @@ async function inputFile(pathArgument: string, from: string): Promise<InputFile>
   return { path, name, ...word, bytes: size, changedAt: mtimeMs, ...executable }
 }
 
-/** Rejects binary files and unsupported encodings, because splitting them at newline bytes would produce garbage. */
+/**
+ * Rejects binary files, because splitting them at newline bytes would produce garbage. Other bytes reach the program
+ * unchanged. Only UTF-16 is converted, so it must be valid throughout.
+ */
 async function checkIsSplittableText({ path, name }: InputFile): Promise<void> {
-  const chunks = createReadStream(path, { end: 15 }) as AsyncIterable<Buffer>
+  const chunks = createReadStream(path, { end: START_BYTES - 1 }) as AsyncIterable<Buffer>
   const start = Buffer.concat(await Array.fromAsync(chunks))
-  const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start.toString('hex')))
+  const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start.toString('hex', 0, 16)))
   if (format !== undefined)
     throw mapInputError(
       `${name} is a ${format} file, and --chunk splits lines of text: decompress it first, or omit --chunk`
     )
-  const encoding = wideEncodingOf(start)
-  if (encoding !== undefined && !isUtf16(encoding))
-    throw mapInputError(`${name} is ${encoding}, which --chunk cannot split: save it as UTF-8`)
+  try {
+    if (encodingOf(start) === 'utf-8') refuseNul(lossyText(start), name)
+    else for await (const _ of decodeStream(createReadStream(path), name));
+  } catch (error) {
+    throw error instanceof TextFileError ? mapInputError(`${error.message}; ${error.hint}`) : error
+  }
 }
 
 export function mapInputError(message: string): WorkloadError {

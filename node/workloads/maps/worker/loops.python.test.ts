@@ -1,5 +1,5 @@
 /** A loop over `swarm.pieces()` gives each piece its own result, or the user is told. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
@@ -86,6 +86,25 @@ for piece in swarm.pieces():
     const texts = lines.flatMap((line) => JSON.parse(line) as string[])
     t.deepEqual(texts, ['two\nlines', '5" disk', 'a "b"\r\n\r\nc', ''])
   }
+})
+
+test('piece.text reads UTF-16 with a byte-order mark, and refuses it without one', async (t) => {
+  const { dir, write, begin, ended, output } = setUp(t)
+  writeFileSync(join(dir, 'marked.txt'), '\uFEFFZürich', 'utf16le')
+  writeFileSync(join(dir, 'unmarked.txt'), 'Bern', 'utf16le')
+  write({
+    'main.py': `
+import swarm
+for piece in swarm.pieces():
+    try:
+        piece.done(piece.text)
+    except ValueError as error:
+        piece.done(str(error))
+`
+  })
+  await begin(['marked.txt', 'unmarked.txt'], ['python3', 'main.py'])
+  t.is((await ended()).state, 'completed')
+  t.regex(readFileSync(join(output, 'results.txt'), 'utf8'), /^Zürich\n.*unmarked\.txt is not UTF-8 text/)
 })
 
 test('piece.lines has the rows of a TSV file, with and without quoting', async (t) => {

@@ -1,10 +1,11 @@
 /** Reads the inline metadata of a script (PEP 723). */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import * as z from 'zod'
+import { peekText } from '../../../../core/disk/text-file.ts'
 import { LayerError, LayerErrorCode } from '../../errors.ts'
 
-const BLOCK = /^\uFEFF?# \/\/\/ script\r?\n((?:#(?: .*)?\r?\n)*)# \/\/\/$/m
+const BLOCK = /^# \/\/\/ script\r?\n((?:#(?: .*)?\r?\n)*)# \/\/\/$/m
 
 const Metadata = z.looseObject({
   dependencies: z.array(z.string()).default([]),
@@ -24,7 +25,7 @@ export interface ScriptMetadata {
 /** Undefined if the file has no metadata. @throws LayerError requirements */
 export async function readScriptMetadata(path: string): Promise<ScriptMetadata | undefined> {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return undefined
-  const block = BLOCK.exec(readFileSync(path, 'utf8'))?.[1]
+  const block = BLOCK.exec(peekText(path))?.[1]
   if (block === undefined) return undefined
   const { parse } = await import('smol-toml')
   const name = basename(path)

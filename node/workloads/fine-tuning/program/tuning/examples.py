@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import random
 import sys
 import time
 from collections.abc import Iterator
-from datetime import datetime
-from typing import Any
 
 import swarm
 
@@ -69,15 +66,6 @@ def prepare(encoder: Encoder, max_tokens: int, held_out_share: float, seed: int)
     return training, validation
 
 
-def rows_of(name: str, tokenizer: Any, max_tokens: int) -> list[Row]:
-    """For edited copies of the `finetune.py` of Swarm 0.5.0."""
-    examples = Examples(name, max_tokens)
-    for rows in _encoded(name, Encoder(tokenizer, datetime.now())):
-        examples.add(rows)
-    examples.report()
-    return list(examples.rows())
-
-
 def _choose_held_out(share: float, seed: int) -> set[int]:
     if share == 0:
         return set()
@@ -104,7 +92,7 @@ def _encoded(name: str, encoder: Encoder) -> Iterator[list[Row]]:
 def _lines(name: str) -> Iterator[str]:
     path = next(swarm.data.files(name))
     with open(path, "rb") as binary:
-        is_utf16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # As PowerShell writes it.
-    with open(path, encoding="utf-16" if is_utf16 else "utf-8") as file:
+        encoding = json.detect_encoding(binary.read(4))
+    with open(path, encoding=encoding) as file:
         # Files that were concatenated have several byte-order marks.
         yield from filter(None, (line.lstrip("\ufeff").strip() for line in file))
