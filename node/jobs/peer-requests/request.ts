@@ -1,6 +1,6 @@
 /**
  * Requests between nodes: a key selects the service, and each side sends one line of JSON. The connection authenticates
- * both peer IDs. `../peer-service-table.ts` lists the keys.
+ * both peer IDs. `../peer-services/table.ts` lists the keys.
  */
 import type { Duplex } from 'node:stream'
 import type * as z from 'zod'

@@ -1,9 +1,9 @@
 import { duplexPair } from 'node:stream'
 import test from 'ava'
 import * as z from 'zod'
-import { TransferError, TransferErrorCode } from '../files/transfer/errors.ts'
-import { type PeerServiceParts, routePeerRequests } from './peer-service-table.ts'
-import { askPeer } from './peer-requests/request.ts'
+import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
+import { type PeerServiceParts, routePeerRequests } from './table.ts'
+import { askPeer } from '../peer-requests/request.ts'
 
 const CALLERS = ['owner', 'pool', 'member', 'friend', 'stranger']
 
