@@ -95,9 +95,7 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
     if ('put' in request) return put(request.put.keys, request.put.advert, from)
     const { get } = request
     const page =
-      get.sample === undefined
-        ? store.get(get, wallMs())
-        : { ...store.sample(get, get.sample, wallMs(), Math.random), isSample: true }
+      get.sample === undefined ? store.get(get, wallMs()) : store.sample(get, get.sample, wallMs(), Math.random)
     const alive = page.adverts.filter((signed) => advertEndsAt(signed) > wallMs())
     return { ...EMPTY_REPLY, ...page, adverts: alive.map((signed) => signed.bytes as Uint8Array) }
   }

@@ -32,8 +32,6 @@ export interface AdvertReply {
   seen: number
   matched: number
   cursor: string
-  /** Holders up to 0.6.0 ignore a request's `sample`, and do not set this. */
-  isSample?: boolean
 }
 
 export const EMPTY_REPLY: Readonly<AdvertReply> = Object.freeze({

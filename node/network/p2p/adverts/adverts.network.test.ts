@@ -150,7 +150,7 @@ test.serial('holders send samples that differ, and the cheapest adverts on reque
     get: { keys: [capabilityKey('t4', '')], needs: asked, limit: 2, cursor: '', sample }
   })
   await raw.stop()
-  t.deepEqual([reply.adverts.length, reply.matched, reply.isSample], [2, 24, true])
+  t.deepEqual([reply.adverts.length, reply.matched], [2, 24])
   const reached = new Set<string>()
   await until(async () => {
     for (const peer of await found(at(6), asked, 12)) reached.add(peer)

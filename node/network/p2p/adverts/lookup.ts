@@ -2,10 +2,7 @@
  * Looks up providers that fit a job, by querying holders: the DHT nodes that store providers' adverts (signed
  * descriptions of their resources).
  */
-import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { publicKeyFromRaw } from '@libp2p/crypto/keys'
-import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { advertMismatch, areEnough, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { nodesToSeek } from '../../../../protocol/fit/total.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
@@ -16,7 +13,7 @@ import {
   type ShardSizes,
   SLOW_WALK_MS
 } from '../../../../protocol/advert/search.ts'
-import { shardPosition, SMALL_DHT_NODES } from '../../../../protocol/advert/shards.ts'
+import { shardPosition } from '../../../../protocol/advert/shards.ts'
 import { advertEndsAt, MAX_PAGE_SIZE } from '../../../../protocol/advert/store.ts'
 import {
   NO_REQUIREMENTS,
@@ -108,8 +105,6 @@ class Lookup {
   readonly #query: LookupQuery
   readonly #signal: AbortSignal
   readonly #search: AdvertSearch<PeerId>
-  /** How many providers the last lookup saw at the keys themselves. */
-  readonly #lastSeen: number
   readonly #newest = new Map<PeerId, Found>()
   readonly #failed: string[] = []
   /** Holders that have more matching adverts than they sent. */
@@ -123,7 +118,6 @@ class Lookup {
     this.#query = query
     this.#signal = signal
     this.#search = new AdvertSearch(query, sizes, options.closest.networkNodes(), Math.random)
-    this.#lastSeen = sizes[0] ?? 0
   }
 
   async run(): Promise<LookupResult> {
@@ -194,16 +188,11 @@ class Lookup {
     const isTopUp = shard === undefined
     const request = this.#search.request(isTopUp)
     try {
-      let reply = await this.#get(holder, request && { ...request, cursor: this.#startCursor() })
+      let reply = await this.#get(holder, request)
       if (!isTopUp) this.#search.record(shard, holder, reply)
       if (request !== undefined) {
-        // An old holder may match adverts that this node rejects, so a top-up counts only those that fit.
-        const received = isTopUp ? this.#live().length : reply.adverts.length
-        if (reply.isSample === true || !this.#search.needsAllPages(reply.matched, received, isTopUp)) {
-          if (!isTopUp && received < reply.matched) this.#withMore.push(holder)
-          return
-        }
-        reply = await this.#get(holder)
+        if (!isTopUp && reply.adverts.length < reply.matched) this.#withMore.push(holder)
+        return
       }
       for (let page = 1, cursor = ''; reply.cursor > cursor && page < MAX_PAGES; page++) {
         cursor = reply.cursor
@@ -215,14 +204,8 @@ class Lookup {
     }
   }
 
-  /** Where a holder that cannot sample starts: at a random peer ID, unless all its adverts will probably be needed. */
-  #startCursor(): string {
-    if (this.#lastSeen <= this.#query.limit && this.#options.closest.networkNodes() <= SMALL_DHT_NODES) return ''
-    return peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))).toString()
-  }
-
   /** Sends one request, by default for the first page. Throws at an invalid advert, which no honest holder stores. */
-  async #get(holder: PeerId, request?: { cursor: string }): Promise<AdvertReply> {
+  async #get(holder: PeerId, request?: { cursor?: string; limit?: number }): Promise<AdvertReply> {
     const { ask, reader, strike } = this.#options
     const { keys, needs } = this.#query
     const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])

@@ -11,7 +11,7 @@ import { type AdvertsOptions, createAdverts } from './adverts.ts'
 const { signal } = new AbortController()
 
 /** Real publishers, stores and lookups, in a DHT in which each position has its own holders. Prices fall to 1. */
-async function setUp(providerCount: number, hasOldHolders = false) {
+async function setUp(providerCount: number) {
   const state = { nowMs: 0, fetched: 0, walks: 0, fault: (_holder: string): AdvertReply | undefined => undefined }
   const wallMs = () => state.nowMs
   const signed = new Map<Uint8Array, Signed<ResourceAdvert>>()
@@ -23,8 +23,7 @@ async function setUp(providerCount: number, hasOldHolders = false) {
     }
     const { store, holder } = servers.get(peer)!
     if ('put' in request) return store.put(signed.get(request.put.advert)!, request.put.keys, wallMs())
-    const { sample: _, ...get } = request.get
-    const reply = state.fault(peer) ?? holder.answer(hasOldHolders ? { get } : request, 'requester')
+    const reply = state.fault(peer) ?? holder.answer(request, 'requester')
     state.fetched += reply.adverts.length
     return reply
   }
@@ -64,44 +63,40 @@ async function setUp(providerCount: number, hasOldHolders = false) {
   return { state, providers, last: providers.at(-1)!, requester, prices, stop }
 }
 
-for (const hasOldHolders of [false, true]) {
-  const holders = hasOldHolders ? 'holders of 0.6.0' : 'current holders'
+test.serial('lookups fetch few adverts, and reach all of 600 providers', async (t) => {
+  const { state, prices, stop } = await setUp(600)
+  t.teardown(stop)
+  const reached = new Set<number>()
+  for (let round = 0; round < 100; round++) {
+    const sample = await prices(20)
+    t.is(new Set(sample).size, 20)
+    for (const price of sample) reached.add(price)
+  }
+  t.true(state.fetched / 100 < 50, `${state.fetched} fetched`)
+  t.true(reached.size > 400, `${reached.size} reached`)
+  state.fetched = 0
+  t.is((await prices(40)).length, 40)
+  t.true(state.fetched < 400, 'a sample of more than a page')
+  t.is((await prices(1024)).length, 600, 'a list')
+  t.deepEqual(await prices(20, needs({ minMemoryGb: 80 })), [1], 'a rare GPU')
+  t.deepEqual(await prices(5, needs(), true), [1, 2, 3, 4, 5], 'the cheapest')
+})
 
-  test.serial(`lookups fetch few adverts, and reach all of 600 providers, with ${holders}`, async (t) => {
-    const { state, prices, stop } = await setUp(600, hasOldHolders)
+for (const count of [1, 7, 20, 21])
+  test.serial(`one honest holder is enough for ${count} providers`, async (t) => {
+    const { state, requester, stop } = await setUp(count)
     t.teardown(stop)
-    const reached = new Set<number>()
-    for (let round = 0; round < 100; round++) {
-      const sample = await prices(20)
-      t.is(new Set(sample).size, 20)
-      for (const price of sample) reached.add(price)
+    state.walks = 0
+    state.fault = (holder) => {
+      if (holder.endsWith(' 0')) throw new Error('dead')
+      if (holder.endsWith(' 1')) return { ...EMPTY_REPLY, seen: 256, matched: 256 }
+      return holder.endsWith(' 4') ? undefined : EMPTY_REPLY
     }
-    t.true(state.fetched / 100 < 50, `${state.fetched} fetched`)
-    t.true(reached.size > 400, `${reached.size} reached`)
-    state.fetched = 0
-    t.is((await prices(40)).length, 40)
-    t.true(state.fetched < 400, 'a sample of more than a page')
-    t.is((await prices(1024)).length, 600, 'a list')
-    t.deepEqual(await prices(20, needs({ minMemoryGb: 80 })), [1], 'a rare GPU')
-    t.deepEqual(await prices(5, needs(), true), [1, 2, 3, 4, 5], 'the cheapest')
+    const { candidates, matched } = await requester.lookup(needs(), 20, signal)
+    t.is(candidates.length, Math.min(count, 20))
+    if (count < 20) t.is(matched, count)
+    t.is(state.walks, 1, 'no shard is read')
   })
-
-  for (const count of [1, 7, 20, 21])
-    test.serial(`one honest holder is enough for ${count} providers, with ${holders}`, async (t) => {
-      const { state, requester, stop } = await setUp(count, hasOldHolders)
-      t.teardown(stop)
-      state.walks = 0
-      state.fault = (holder) => {
-        if (holder.endsWith(' 0')) throw new Error('dead')
-        if (holder.endsWith(' 1')) return { ...EMPTY_REPLY, seen: 256, matched: 256, isSample: true }
-        return holder.endsWith(' 4') ? undefined : EMPTY_REPLY
-      }
-      const { candidates, matched } = await requester.lookup(needs(), 20, signal)
-      t.is(candidates.length, Math.min(count, 20))
-      if (count < 20) t.is(matched, count)
-      t.is(state.walks, 1, 'no shard is read')
-    })
-}
 
 test.serial(
   'a provider renews and withdraws in its shard without a walk, and moves up when there is room',
