@@ -9,7 +9,7 @@ import { Outbox, type OutboxOptions } from './outbox.ts'
 /** Whom a job asks if the DHT lists only `tower`, with four GPUs and this advert. */
 async function askedFor(size: Partial<Requirements>, advert: object): Promise<string[]> {
   const units = [0, 1, 2, 3].map((index) => unitOf(`tower:${index}`))
-  const body = { units, notes: {}, versions: { features: ['total'] }, ...advert }
+  const body = { units, notes: {}, versions: {}, ...advert }
   const found = { candidates: [{ peer: 'tower', advert: { body } }], seen: 1, matched: 1, failed: [] }
   const { promise, resolve } = Promise.withResolvers<Report>()
   const outbox = new Outbox({
@@ -31,7 +31,6 @@ for (const [name, size, advert, expected] of [
   ['two nodes', { nodes: 2 }, {}, EVERYONE],
   ['a total that the adverts have', { totalGpus: 4 }, {}, ['tower']],
   ['a larger total', { totalGpus: 5 }, {}, EVERYONE],
-  ['a total at an older provider', { totalGpus: 2 }, { versions: {} }, EVERYONE],
   ['a total at a pool', { totalGpus: 1 }, { notes: { [POOL_NOTE]: '4' } }, EVERYONE]
 ] as const)
   test(`peers without an advert are asked if the adverts do not suffice: ${name}`, async (t) => {

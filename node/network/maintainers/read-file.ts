@@ -23,7 +23,7 @@ export function readNetworkFile(path: string): NetworkFileBundle {
 
 /**
  * A node's initial versions: the file from `--network-file`, or those that ship with Swarm. The first is the trust
- * anchor, and the later ones can be served to nodes of older releases. Empty if the network has none.
+ * anchor, and the later ones can be served to nodes that lack them. Empty if the network has none.
  * @throws NetworkFileError
  */
 export function firstFiles(

@@ -17,7 +17,7 @@ import { decodeSync, MEMBERS_PROTOCOL, reconcile, respond, SYNC_LIMITS } from '.
 /** A peer that is out of step after a failure is tried again this often. */
 const RETRY_MS = 5000
 
-/** `outdated` is a node of an older release, or one that has not followed the upgrade. */
+/** `outdated` is a node that has not followed the upgrade. */
 export type SyncResult = 'confirmed' | 'outdated' | 'failed'
 
 export interface ExchangeOptions {

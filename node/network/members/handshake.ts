@@ -62,7 +62,7 @@ export function memberEncrypter(noise: ConnectionEncrypter, judge: Judge): Conne
   }
 }
 
-/** After an upgrade, nodes of older releases still connect with the network's secret, but only if they are listed. */
+/** After an upgrade, members that have not confirmed it still connect with the secret, but only if they are listed. */
 export function onlyListed(noise: ConnectionEncrypter, isListed: (peer: PeerId) => boolean): ConnectionEncrypter {
   const check = (secured: SecuredConnection): SecuredConnection => {
     if (isListed(secured.remotePeer.toString())) return secured

@@ -9,6 +9,7 @@ import type { JobOffer, Message, ResourceAdvert } from '../../../protocol/messag
 import { advertBody, needs } from '../../../protocol/advert/_adverts.ts'
 import { createAddressRules } from './addresses.ts'
 import { createBans } from './peers/bans.ts'
+import { swarmVersion } from '../../core/installation.ts'
 import { createP2p } from './create-p2p.ts'
 import type { P2pOptions } from './options.ts'
 import { createIdentity, createVerify, type Identity } from './identity.ts'
@@ -38,6 +39,7 @@ export async function makeNode(options: Partial<P2pOptions> = {}): Promise<TestN
     network,
     profile: 'testnet',
     listen: ['/ip4/127.0.0.1/tcp/0'],
+    version: swarmVersion(),
     ...options,
     identity
   })
@@ -90,7 +92,7 @@ export async function makeStranger(of = network): Promise<{ node: SwarmLibp2p; s
     datastore: undefined,
     mdns: false,
     registry: undefined,
-    version: '0'
+    version: swarmVersion()
   })
   await node.start()
   return { node, stop: async () => await node.stop() }

@@ -10,7 +10,7 @@ export interface NetworkKey {
 
 /**
  * The keys under which a network's nodes find each other. A managed network uses its ID like a secret. After an upgrade,
- * members with an older release still look under the secret, and later members know only the ID.
+ * members that have not confirmed it still look under the secret, and later members know only the ID.
  */
 export function discoveryKeysOf({ name, secret }: NetworkKey, managedId?: string): [NetworkKey, ...NetworkKey[]] {
   if (managedId === undefined) return [{ name, secret }]

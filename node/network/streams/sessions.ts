@@ -53,7 +53,7 @@ export class Sessions {
     signal.addEventListener('abort', () => this.#admitted.delete(name))
   }
 
-  /** @param isResumable whether the session outlives its libp2p connection. Older nodes refuse such a session. */
+  /** @param isResumable whether the session outlives its libp2p connection. */
   async dial(peer: PeerId, { identity }: StreamKey, ended: AbortSignal, isResumable = false): Promise<Session> {
     const id = randomUUID()
     const { stream, address } = await this.#greet(peer, isResumable ? `${identity} open ${id}` : identity, ended)

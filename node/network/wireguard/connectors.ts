@@ -1,6 +1,6 @@
 /**
- * Chooses a peer's endpoint and times its WireGuard handshakes. `JobMesh` uses a `ProbingConnector` for each peer that
- * supports path probes, and a `LegacyConnector` for older releases.
+ * Chooses a peer's endpoint and times its WireGuard handshakes. `JobMesh` uses a `ProbingConnector` for each peer, or a
+ * `SequentialConnector` if either side could not open its socket for path probes.
  */
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import type { TunnelPeer } from '../../machine/privileged/verbs.ts'
@@ -36,7 +36,7 @@ const RESPONDER_WAIT_MS = 1_500
  * Tries the peer's endpoints in sequence, with one handshake each. The responder learns the initiator's endpoint from
  * the first authenticated packet. If none arrives, it initiates too, because its NAT may block inbound packets.
  */
-export class LegacyConnector implements Connector {
+export class SequentialConnector implements Connector {
   readonly #candidates: readonly Endpoint[]
   /** Whether this side initiates handshakes now. */
   #isInitiating: boolean
@@ -67,7 +67,7 @@ export class LegacyConnector implements Connector {
   view(isUp: boolean): Omit<PairView, 'peer' | 'state'> {
     const candidates = this.#candidates.map((endpoint) => ({ kind: kindOf(endpoint.address), ...endpoint }))
     const used = isUp && candidates.length > 0 ? { used: this.#failedAttempts % candidates.length } : {}
-    return { mtu: SAFE_TUNNEL_MTU, ...used, why: 'an older version, which does not answer pings', candidates }
+    return { mtu: SAFE_TUNNEL_MTU, ...used, why: 'one of the two cannot probe paths', candidates }
   }
 }
 

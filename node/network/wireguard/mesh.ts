@@ -3,8 +3,8 @@
  * from the signed member list, never from the peer's own claims. Only one side of a pair initiates, because
  * simultaneous handshakes get lost.
  *
- * Pings discover and select the best path (`node/network/paths/`). Older releases do not answer pings, so their
- * endpoints are tried in sequence.
+ * Pings discover and select the best path (`node/network/paths/`). If either side has no socket for them, the
+ * peer's endpoints are tried in sequence.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { errorsWith } from '../../../protocol/errors.ts'
@@ -16,7 +16,7 @@ import type { ConnectionDiagnostics } from '../paths/why-apart.ts'
 import { requireAbility } from '../../machine/privileged/abilities.ts'
 import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
-import { LegacyConnector, ProbingConnector, type Connector } from './connectors.ts'
+import { ProbingConnector, SequentialConnector, type Connector } from './connectors.ts'
 import { type Endpoint, kindOf, vetEndpoints, type EndpointRules } from './endpoints.ts'
 import { pollMs, Sessions } from './sessions.ts'
 import { Queue } from '../../core/queues.ts'
@@ -24,7 +24,7 @@ import { Queue } from '../../core/queues.ts'
 /** The virtual IP of the Ray head in every job. It is routed to whichever member runs the head. */
 export const HEAD_ADDRESS = '100.64.255.1'
 
-/** A peer that supports pings is reported as unreachable if there is no WireGuard session after this time. */
+/** A peer whose paths are probed is reported as unreachable if there is no WireGuard session after this time. */
 const UNREACHABLE_MS = 7_000
 
 /** A longer gap between polls means that this process stalled. The excess does not count toward the timeout. */
@@ -102,7 +102,7 @@ export class JobMesh {
     this.#sessions = new Sessions(options.privileged, options.name)
   }
 
-  /** Enables path discovery for peers that support it. Call it before the first `open`. */
+  /** Enables path discovery for peers that answer pings. Call it before the first `open`. */
   usePaths(options: PathOptions): void {
     const vetting = { ...this.#options.vetting, hasIpv6: options.hasIpv6 }
     this.#paths = new JobPaths({
@@ -146,7 +146,7 @@ export class JobMesh {
     // The device update runs asynchronously, so it sees the tunnel that is added below.
     const applied = paths?.open({ ...spec, presharedKey, endpoints: candidates }) ?? this.#apply()
     const connector =
-      paths === undefined ? new LegacyConnector(candidates, initiate) : new ProbingConnector(paths, peer, initiate)
+      paths === undefined ? new SequentialConnector(candidates, initiate) : new ProbingConnector(paths, peer, initiate)
     const tunnel: Tunnel = { spec, connector, state: 'searching', stop: new AbortController() }
     this.#tunnels.set(peer, tunnel)
     const openedAt = performance.now()
@@ -246,9 +246,7 @@ export class JobMesh {
     }
   }
 
-  /**
-   * The device has one MTU, so use the minimum over all peers. Older releases cannot be probed, and get the safe MTU.
-   */
+  /** The device has one MTU, so use the minimum over all peers. One that is not probed gets the safe MTU. */
   async #setMtu(): Promise<void> {
     const tunnels = [...this.#tunnels.values()]
     const mtus = tunnels.map(({ spec }) => this.#paths?.pair(spec.peer)?.mtu ?? SAFE_TUNNEL_MTU)

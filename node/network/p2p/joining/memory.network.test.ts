@@ -18,7 +18,7 @@ function tempFolder(t: ExecutionContext): string {
   return folder
 }
 
-/** Writes what libp2p stores about peers, as releases up to 0.2.0 did, at another time than now. */
+/** Writes what libp2p stores about peers, without scores, at another time than now. */
 async function storePeers(folder: string, addresses: readonly string[], daysAgo: number): Promise<void> {
   const store = createPeerStore(folder)
   await store.open()

@@ -70,7 +70,7 @@ export function createDialBack(node: SwarmLibp2p) {
           if (isIP(host) !== 0) result = { host, port, isOpen: frame[0] === 1 }
         })
       } catch {
-        // The peer is of an older version, busy or gone.
+        // The peer is busy or gone.
       }
       return result
     }

@@ -131,7 +131,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     const view = await udp.ask(servers, stopped.signal)
     if (stopped.signal.aborted) return
     udpReach = view.udp
-    // Retry soon: the cause may be packet loss, or STUN servers of an older release.
+    // Retry soon: the cause may be packet loss.
     if (udpReach === 'none') nextProbeAt = performance.now() + PROBE_RETRY_MS
   }
   /** An open inbound connection from outside proves reachability, so no dial-back is needed. */

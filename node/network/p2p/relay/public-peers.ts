@@ -10,7 +10,7 @@ import { addressKind, hostOf, isRelayed, isWebSocket, withoutPeer } from '../add
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { ProfileName } from '../profile.ts'
 import { measureRoundTrip, roundTripOf } from '../connections/round-trip.ts'
-import { HOP_PROTOCOL, STOP_PROTOCOL } from './relay-wire.ts'
+import { HOP_PROTOCOL } from './relay-wire.ts'
 
 /** The protocol with which a job's members request a UDP relay for their WireGuard tunnel. */
 export const TUNNEL_RELAY_PROTOCOL = '/swarm/relay/1.0.0'
@@ -113,15 +113,8 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
       all()
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
         .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
-    /**
-     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has no STUN server, and the
-     * missing responses would look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop
-     * protocol.
-     */
-    stunServers: () =>
-      list()
-        .filter(({ protocols }) => protocols.includes(STOP_PROTOCOL))
-        .map(({ address, port }) => ({ address, port })),
+    /** The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Every public peer runs one. */
+    stunServers: () => list().map(({ address, port }) => ({ address, port })),
     tunnelRelays: () =>
       list()
         .filter(({ protocols }) => protocols.includes(TUNNEL_RELAY_PROTOCOL))
