@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
@@ -148,14 +148,13 @@ test('a verdict is renewed hourly, expires without a quote, and ends with its to
   t.deepEqual(attested(owner), [])
 })
 
-test('a restart of the requester keeps the verdict, and an older version finds no such token', async (t) => {
+test('a restart of the requester keeps the verdict', async (t) => {
   const { network, owner, boot, soon } = await setUp(t)
   const rack = await boot('rack')
   await soon(() => attested(owner).length === 1)
   await network.crash('owner')
   await network.crash('rack')
   t.deepEqual(attested(await network.start('owner', 'requester', { checkInMs: HOUR_MS })), [rack.peer])
-  t.deepEqual(JSON.parse(readFileSync(join(network.dir, 'owner', 'tokens.json'), 'utf8')).tokens, [])
 })
 
 test('a reboot leaves no offline machine in the list', async (t) => {

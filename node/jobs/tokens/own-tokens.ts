@@ -32,11 +32,6 @@ interface StoredToken extends TokenView {
 
 interface Stored {
   tokens: StoredToken[]
-  /**
-   * Tokens that require TPM attestation. They are stored separately, because an older version would admit their
-   * machines without attestation. It treats these tokens as revoked instead.
-   */
-  attestedTokens?: StoredToken[]
   revoked?: PeerId[]
 }
 
@@ -50,8 +45,8 @@ export class OwnTokens {
   constructor(file: string, onChange: () => void) {
     this.#file = file
     this.#onChange = onChange
-    const { tokens, attestedTokens = [], revoked = [] } = readState<Stored>(file, 'tokens.json') ?? { tokens: [] }
-    this.#tokens = [...tokens, ...attestedTokens]
+    const { tokens, revoked = [] } = readState<Stored>(file, 'tokens.json') ?? { tokens: [] }
+    this.#tokens = tokens
     this.#revoked = revoked
   }
 
@@ -128,8 +123,7 @@ export class OwnTokens {
   }
 
   #save(tokens: StoredToken[], revoked: PeerId[] = this.#revoked): void {
-    const { plain = [], attested } = Object.groupBy(tokens, (token) => (token.attested ? 'attested' : 'plain'))
-    writeState(this.#file, { tokens: plain, ...(attested && { attestedTokens: attested }), revoked } satisfies Stored)
+    writeState(this.#file, { tokens, revoked } satisfies Stored)
     this.#tokens = tokens
     this.#revoked = revoked
     this.#onChange()
