@@ -1,14 +1,12 @@
-/** A hosted deputy is the same person as its user, also for a provider of the last release. */
-import { readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import ava, { type ExecutionContext } from 'ava'
+/** A hosted deputy is the same person as its user. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { ExecutionContext } from 'ava'
 import { NEEDS, test } from '../guarantees/_test.ts'
-import { missingCommits, unpackRelease } from '../local/_releases.ts'
 import type { TestMachine } from '../rootless/machine.ts'
 import { DeputyLab, type LabOptions, SMALL_JOB } from './_lab.ts'
 
 const WRITE = ['--', 'sh', '-c', 'echo 42 > answer.txt']
-const withHistory = missingCommits.length === 0 ? test : ava.serial.skip
 
 async function labFor(t: ExecutionContext, options: LabOptions): Promise<DeputyLab> {
   const lab = new DeputyLab()
@@ -28,29 +26,26 @@ async function answerOf(laptop: TestMachine, name: string, provider: string): Pr
   return readFileSync(join(laptop.place.project, name, provider, 'answer.txt'), 'utf8')
 }
 
-withHistory(`${NEEDS} [needs the commit of 0.7.0] the deputy has her friends, bans and name`, async (t) => {
-  const main = await unpackRelease(t, '0.7.0')
-  writeFileSync(join(dirname(main), 'swarm'), `#!/bin/sh\nexec ${process.execPath} ${main} "$@"\n`, { mode: 0o755 })
+test(`${NEEDS} the deputy has her friends, bans and name`, async (t) => {
   const lab = await labFor(t, {})
   const { laptop } = lab
   const gpu = lab.machine('gpu')
-  const old = await lab.add('old', { PATH: `${dirname(main)}:${process.env['PATH'] ?? ''}` })
-  t.regex(await old.ok('--version'), /^0\.7\.0/)
+  const desk = await lab.add('desk')
 
   await submit(laptop, 'named', '--only=host,gpu', ...WRITE)
   t.is(await answerOf(laptop, 'named', 'gpu'), '42\n')
   t.like(JSON.parse(await gpu.ok('provider', 'history', '--json')), { jobs: [{ knownAs: 'laptop' }] })
 
-  for (const provider of [gpu, old]) await provider.ok('provider', 'pause', '--for=1h')
+  for (const provider of [gpu, desk]) await provider.ok('provider', 'pause', '--for=1h')
   await submit(laptop, 'waits', ...WRITE)
   await laptop.ok('ban', 'gpu')
   const mandate = join(lab.deputyFolders()[0] ?? '', 'home/node/mandate.json')
   await lab.until('the ban to arrive', () => !readFileSync(mandate, 'utf8').includes('"bans": []'))
   await lab.stop(laptop)
-  for (const provider of [gpu, old]) await provider.ok('provider', 'resume')
-  await lab.until('the job to end', async () => (await old.ok('provider', 'history')).includes('laptop (deputy)'))
+  for (const provider of [gpu, desk]) await provider.ok('provider', 'resume')
+  await lab.until('the job to end', async () => / laptop +waits /.test(await desk.ok('provider', 'history')))
   await lab.start(laptop)
-  t.is(await answerOf(laptop, 'waits', 'old'), '42\n')
+  t.is(await answerOf(laptop, 'waits', 'desk'), '42\n')
   t.notRegex(await laptop.ok('project', 'list'), /deputy/)
 })
 

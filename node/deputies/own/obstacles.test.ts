@@ -16,7 +16,7 @@ const TOTAL = { needs: { totalGpus: 3, gpus: { models: [], minMemoryGb: 0, maxMe
 
 function withGpus(peer: string, count: number, advert = {}) {
   const units = Array.from({ length: count }, (_, at) => unitOf(`${peer}:${at}`))
-  return { peer, advert: { units, notes: {}, versions: { features: ['total'] }, ...advert } }
+  return { peer, advert: { units, notes: {}, versions: {}, ...advert } }
 }
 
 type Node = Parameters<typeof findDrawback>[0]
@@ -95,12 +95,6 @@ for (const [name, job, node, expected] of [
     TOTAL,
     { providers: [withGpus('shop', 4, SELLER.advert), withGpus('desk', 2)], prices: [USD] },
     /money/
-  ],
-  [
-    'a total that needs this machine, since an older provider leases one GPU',
-    TOTAL,
-    { providers: [{ ...withGpus('self', 2), self: true }, withGpus('desk', 4, { versions: {} })] },
-    /this machine as/
   ],
   ['a job that offers money', { needs: { limitUnit: 'USD' } }, { providers: [SELLER, 'desk'], prices: [USD] }, /money/]
 ] as const)

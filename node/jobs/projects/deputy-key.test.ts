@@ -21,7 +21,7 @@ test('each machine learns of a revocation once, even if it was offline or is a l
   const key = open()
   await key.revoke()
   t.deepEqual(world.told, [], 'there is no key yet')
-  key.issue([], [])
+  key.issue([])
   await key.revoke()
   t.deepEqual(world.told, ['anna'])
   world.offline = []

@@ -9,10 +9,9 @@ import type { Tickets } from '../../network/members/tickets.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { type Notice, Outbox } from '../peer-requests/outbox.ts'
 import type { Machine } from '../people/people.ts'
-import { MAX_MACHINES, signGrant } from './grant.ts'
+import { signGrant } from './grant.ts'
 import type { Revocation } from './request.ts'
 
-/** The name under which releases without deputies list its jobs. */
 const PROJECT_NAME = 'deputy'
 /** About 30,000 years of one GPU. */
 const UNLIMITED_MS = 1e15
@@ -51,16 +50,12 @@ export class DeputyKey {
     this.#saved = readState<Saved>(options.file) ?? { revoked: [] }
   }
 
-  /**
-   * Signs the key's grant again, and creates the key if there is none.
-   * @param machines releases without deputies accept the key only if they are among these
-   * @throws MembersError
-   */
-  issue(machines: readonly PeerId[], bootstrap: readonly Machine[]): string {
+  /** Returns the key with these bootstrap nodes, and creates it if there is none. @throws MembersError */
+  issue(bootstrap: readonly Machine[]): string {
     const { self, network, sign } = this.#options
     const key = this.#saved.key ?? this.#create()
     const terms = { name: PROJECT_NAME, unitMs: UNLIMITED_MS, endsAt: END_OF_TIME, isDeputy: true }
-    const grant = { ...terms, id: idOf(key.seed), owner: self, network, machines: machines.slice(0, MAX_MACHINES) }
+    const grant = { ...terms, id: idOf(key.seed), owner: self, network, machines: [] }
     return writeProjectKey({
       seed: key.seed,
       ...signGrant(grant, sign),

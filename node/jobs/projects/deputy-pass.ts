@@ -30,11 +30,11 @@ export class DeputyPass {
     this.#options = options
   }
 
-  /** A newer grant lists new friends, so those that have refused are asked again. */
+  /** Called for each new mandate. It may follow a new friendship, so those that have refused are asked again. */
   use(key: ProjectKey): void {
-    if (key.grant === this.#pass?.grant) return
+    const isSameKey = key.grant === this.#pass?.grant
     this.#pass = passOf(key, this.#options.self)
-    this.#responses.clear()
+    for (const [peer, { why }] of this.#responses) if (!isSameKey || why !== undefined) this.#responses.delete(peer)
     this.#inFlight.clear()
   }
 

@@ -24,7 +24,7 @@ const GrantSchema = z.object({
   /** The project's GPU time limit on each of these machines, in GPU-milliseconds. */
   unitMs: z.number().int().positive(),
   endsAt: z.number().int(),
-  /** The key's nodes count as the owner, on every machine. Older releases apply the other fields instead. */
+  /** The key's nodes count as the owner, on every machine. `machines` and `unitMs` then do not apply. */
   isDeputy: z.boolean().optional()
 })
 export type Grant = z.infer<typeof GrantSchema>

@@ -39,8 +39,7 @@ export class Issuer {
     const copy = this.#copy()
     const bootstrap = this.#bootstrapNodes()
     const friends = copy.friends.flatMap(({ machines }) => machines)
-    const machines = [...new Set([...copy.own, ...friends.map(({ peer }) => peer)])]
-    const key = this.#options.key.issue(machines, [...bootstrap, ...friends].map(withBestAddrs))
+    const key = this.#options.key.issue([...bootstrap, ...friends].map(withBestAddrs))
     this.#announced ??= copy
     return { ...copy, key, bootstrap }
   }
