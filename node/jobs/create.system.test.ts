@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { resolveConfig } from '../core/config/index.ts'
+import { swarmVersion } from '../core/installation.ts'
 import { hasPrivilege } from '../machine/privileged/capabilities.ts'
 import { createNode } from './create.ts'
 import { findEnvironment } from '../lease/environment/environment.ts'
@@ -94,7 +95,7 @@ async function folder(t: ExecutionContext): Promise<TestFolder> {
         ...(bootstrap === '' ? {} : { bootstrap }),
         ...flags
       }
-      const node = await createNode({ config: resolveConfig({ flags: given }).config, version: '0.1.0' })
+      const node = await createNode({ config: resolveConfig({ flags: given }).config, version: swarmVersion() })
       nodes.push(node)
       return node
     }

@@ -49,7 +49,6 @@ import { DoubleLeases } from './double-leases/double-leases.ts'
 import { Proofs } from './double-leases/proofs.ts'
 import { Witness } from './double-leases/witness.ts'
 import { speedNotes } from './receipts/speed-notes.ts'
-import { pastReputation } from './receipts/past-reputation.ts'
 import { keepAnnouncing } from './running/announcing.ts'
 import { watchClocks } from './running/clock-watch.ts'
 import { PathFollower } from './running/path-follower.ts'
@@ -386,10 +385,6 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   if (permissionIssue !== undefined) warnings.push(`${permissionIssue.problem}: ${permissionIssue.fix}`)
   const hostingSettings = await hosting.settings()
   const settings = { ...providerSettings(config, host, self, version), ...hostingSettings, ...overrides.settings }
-  // Until this completes, no peer has any reputation here. If it fails, the next start retries it.
-  void pastReputation({ receipts: parts.receipts, stateOf, units: settings.units, wallMs: now })
-    .then((accounts) => accounts && report({ type: 'pastReputation', accounts }))
-    .catch(() => {})
   const withdrawalReason = noLongerOffered(config, host.missing)
   if (withdrawalReason !== undefined) events.emit({ event: 'provider:withdrawn', reason: withdrawalReason })
   parts.maintainers.onChange(() => node.provider.refreshPeople())

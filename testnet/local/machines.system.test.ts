@@ -49,11 +49,11 @@ function offlineMachines(): object {
   return { network: `lab@${networkFingerprintOf({ secret: SECRET })}`, machines: Object.fromEntries(entries) }
 }
 
-test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a node of 0.5.0 are listed`, async (t) => {
+test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a node of 0.8.0 are listed`, async (t) => {
   const admin = await startNode(t, 'admin', { file: offlineMachines() })
   const [bootstrap = ''] = (JSON.parse((await admin('status', '--json')).stdout) as { addrs: string[] }).addrs
   await startNode(t, 'laptop', { bootstrap })
-  await startNode(t, 'old', { bootstrap, clone: resolve(await unpackRelease(t, '0.5.0'), '../../../..') })
+  await startNode(t, 'old', { bootstrap, clone: resolve(await unpackRelease(t, '0.8.0'), '../../../..') })
 
   const browser = await chromium.launch(LAUNCH)
   t.teardown(async () => await browser.close())
@@ -72,8 +72,7 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
 
   await page.setViewportSize({ width: 1300, height: 900 })
   await page.getByLabel('Search').fill('outdated')
-  // That release reports the version of the one before it.
-  t.regex(await page.locator('tbody').innerText(), /offers nothing\s+outdated\s+now\s+0\.4\.0/)
+  t.regex(await page.locator('tbody').innerText(), /not a provider\s+outdated\s+now\s+0\.8\.0/)
   await page.getByLabel('Search').fill('ws-100')
   await page.getByRole('link', { name: 'ws-100' }).click()
   await page.getByRole('button', { name: 'Forget' }).click()
@@ -81,7 +80,9 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
   await page.getByText('199 machines').waitFor()
   t.deepEqual(faults, [])
 
-  const { stdout } = await admin('machines')
+  const { stdout, stderr } = await admin('machines')
+  t.regex(stdout, /^old +member +not a provider .*0\.8\.0/m)
+  t.regex(stderr, /\bold\b.*swarm update/)
   t.is(stdout.trimEnd().split('\n').length, 1 + 199)
   t.false(['\u001b', '\u0007', '\u202e'].some((character) => stdout.includes(character)))
   t.regex(stdout, /^ws-7 +member +offline +3 h (\d+ min )?ago +99\.0\.0 +RTX4090 24GB$/m)

@@ -40,12 +40,12 @@ test('a refusal names each register that differs', async (t) => {
   t.is(attestation.verifyEvidence('peer', await answer('peer')), undefined)
 })
 
-test('an image of 0.6.0 accepts firmware without the optional event once it is listed again', async (t) => {
+test('an entry that lacks the values for firmware without the optional event gets them once it is listed again', async (t) => {
   const { attestation, tpm, answer } = setUp(t)
   tpm.pcrs[4] = '0123'.repeat(16)
   t.regex(attestation.verifyEvidence('peer', await answer('peer')) ?? '', /swarm attest add-image v1 FILE$/)
   attestation.addImage('v1', { ...tpm.measurements, pcr4WithoutAction: [tpm.pcrs[4]] })
-  // An older client takes nothing away.
+  // A file without them takes nothing away.
   attestation.addImage('v1', tpm.measurements)
   t.is(attestation.verifyEvidence('peer', await answer('peer')), undefined)
   t.is(attestation.view.images.length, 1)

@@ -78,7 +78,7 @@ export class Attestation {
     return this.#delisted.has(peer) || this.#refusals.has(peer)
   }
 
-  /** Listing an image again adds the measurements that 0.6.0 did not predict. @throws AttestationError */
+  /** Listing an image again adds the measurements that its entry lacks. @throws AttestationError */
   addImage(name: string, { pcr4, pcr4WithoutAction, pcr11 }: Measurements): void {
     const listed = { name, pcr4, ...(pcr4WithoutAction && { pcr4WithoutAction }), pcr11 }
     const { images } = this.#stored

@@ -48,9 +48,9 @@ export function verifyAttestation(
   // firmware measures, shows what has booted.
   const image = sameKernel.find(({ pcr4, pcr4WithoutAction = [] }) => [...pcr4, ...pcr4WithoutAction].includes(pcrs[4]))
   if (image !== undefined) return { machine: machine.name, image: image.name }
-  const older = sameKernel.find(({ pcr4WithoutAction }) => pcr4WithoutAction === undefined)
-  const otherCause = older
-    ? `its entry lacks this firmware's values; add them with: swarm attest add-image ${older.name} FILE`
+  const incomplete = sameKernel.find(({ pcr4WithoutAction }) => pcr4WithoutAction === undefined)
+  const otherCause = incomplete
+    ? `its entry lacks this firmware's values; add them with: swarm attest add-image ${incomplete.name} FILE`
     : 'the firmware ran another program first'
   throw mismatch(4, `shows that the listed image was not booted directly, or that ${otherCause}`)
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { swarmVersion } from '../../core/installation.ts'
 import { saveMembership } from '../../core/config/membership.ts'
 import { saveNetworkSecret, saveShownName, newSecret } from '../../core/networks/networks.ts'
 import { HOUR_MS } from '../../core/text/duration.ts'
@@ -10,7 +11,7 @@ import { needs, type Stage, TestNetwork, unit } from '../running/_network.ts'
 import { readToken } from '../tokens/token.ts'
 
 const GPU = { ...unit, unit: 'gpu:0', model: 'rtx4090', vramMib: 24_000, memoryGb: 24 }
-const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+const VERSIONS = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
 const IDLE: Stage = { program: async () => 0 }
 
 /** Waits until the viewer's list has this machine in the wanted state. Each call waits for the machines' answers. */
@@ -69,7 +70,7 @@ test('the owner gets details, a friend gets the use, and a stranger gets nothing
   const asOwner = await rowOf(laptop, tower.peer, (row) => row.use?.busy === 1)
   t.deepEqual(asOwner.details?.jobs, [{ job, name: 'secret-plan', requester: 'anna', units: 1 }])
   const asFriend = await rowOf(anna, tower.peer, (row) => row.use?.busy === 1)
-  t.like(asFriend, { name: 'tower', version: '0.1.0', details: undefined })
+  t.like(asFriend, { name: 'tower', version: swarmVersion(), details: undefined })
   t.false(JSON.stringify(asFriend).includes('secret-plan'))
   t.like((await anna.machines.queue()).jobs, [{ state: 'running', own: { job }, user: undefined }])
   t.like((await laptop.machines.queue()).jobs, [{ state: 'running', own: undefined, user: undefined }])
@@ -171,7 +172,7 @@ test('an offline member stays listed across a restart, until it is forgotten or 
 
   const admin = await network.start('admin', 'requester')
   const offline = await rowOf(admin, gone.peer, (row) => !row.isOnline)
-  t.like(offline, { name: 'gone', version: '0.1.0', units: seen.units, use: undefined })
+  t.like(offline, { name: 'gone', version: swarmVersion(), units: seen.units, use: undefined })
   t.true((seen.lastContactAt ?? Infinity) <= (offline.lastContactAt ?? 0) && (offline.lastContactAt ?? 0) <= stoppedAt)
   await admin.machines.forget(gone.peer)
   admin.people.ban(banned.peer)
@@ -211,7 +212,7 @@ test("a token's machine stays listed after the token has dropped it, and so does
   await stop(network, 'anna')
   const isDropped = (): boolean => admin.tokens.view[0]?.machines.length === 0
   t.like(await rowOf(admin, rack.peer, (row) => !row.isOnline && isDropped()), { name: 'rack', relation: 'mine' })
-  t.like(await rowOf(admin, anna.peer, (row) => !row.isOnline), { name: 'anna', version: '0.1.0' })
+  t.like(await rowOf(admin, anna.peer, (row) => !row.isOnline), { name: 'anna', version: swarmVersion() })
   await admin.machines.forget(rack.peer)
   t.is((await admin.machines.list()).length, 2)
 })

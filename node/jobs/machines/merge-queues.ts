@@ -84,7 +84,6 @@ function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   }
 }
 
-/** Older providers do not report a total. */
 function totalOf(
   parts: ReadonlyArray<{ totalGpus?: number | undefined }>
 ): { gpus: number; isTotal: true } | undefined {

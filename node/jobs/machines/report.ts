@@ -86,7 +86,7 @@ export function ownerReport(state: OwnState, to: PeerId, earnings: Earnings, now
 }
 
 /**
- * Builds a report from an advert, for releases up to 0.5.0, which send no report. It has no utilization, because an
+ * Builds a report from an advert, for a machine that refuses this node its report. It has no utilization, because an
  * advert is too stale for that.
  */
 export function advertReport(advert: ResourceAdvert): Report {

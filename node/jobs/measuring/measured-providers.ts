@@ -21,7 +21,7 @@ export interface MeasuredProvider {
   verdict: SpeedVerdict | 'wrong'
   /** The speed per unit while all were working. 0 if the benchmark's matrix product was wrong. */
   teraflops: number
-  /** The number of units benchmarked. Absent in files written by 0.4.0. */
+  /** The number of units benchmarked. Absent if it was not recorded. */
   count?: number
 }
 
@@ -197,7 +197,7 @@ export class MeasuredProviders {
       return record(verdict, Math.max(...measured.teraflops), measured.units)
     } catch (error) {
       if (error instanceof WrongProductError) return record('wrong', 0)
-      // It may be busy, offline or on an older version, none of which reflects on its GPUs.
+      // It may be busy or offline, neither of which reflects on its GPUs.
       emit({ event: 'provider:not-measured', peer, reason: (error as Error).message })
       return (error as Error).message
     }

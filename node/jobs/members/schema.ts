@@ -80,7 +80,7 @@ export const UpgradePlanSchema = z.object({
       NamedMachineSchema.extend({
         machine: z.string().describe('what the machine calls itself'),
         isVerified: z.boolean().describe("whether `name` is your own or a friend's, and not the machine's claim"),
-        isOutdated: z.boolean().describe('it has an older release, and does not say whether it joined with a token')
+        isOutdated: z.boolean().describe('it has not said whether it joined with a token')
       })
     )
     .describe('the other known machines that can become members; `name` is empty for your own'),

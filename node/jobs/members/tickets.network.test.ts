@@ -1,7 +1,6 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import * as z from 'zod'
 import { systemClock } from '../../core/clock.ts'
 import { type Membership, readMembership, saveMembership } from '../../core/config/membership.ts'
 import { readProjectKey } from '../../core/config/project-key.ts'
@@ -208,9 +207,7 @@ test.serial('after an upgrade, nothing carries the secret, and an invitation wit
   t.notRegex(warnings.join(), /never expires/)
   await hasJoined(await machine('pod', token))
   const projectKey = readProjectKey(anna.projects.add({ name: 'ci', unitMs: DAY_MS, endsAt: tomorrow() }))
-  const releasedSchema = z.object({ secret: z.base64url().optional() })
   for (const held of [projectKey, readToken(token), JSON.parse(readFileSync(dir('pod/owner.json'), 'utf8'))]) {
     t.false(JSON.stringify(held).includes(secret.toString('base64url')))
-    t.false(releasedSchema.safeParse(held).success, 'an older release rejects it')
   }
 })

@@ -5,7 +5,7 @@ import { createVerify } from '../../network/p2p/identity.ts'
 import { Gangs } from '../../network/relay/gangs.ts'
 import type { JobSubmission } from '../job.ts'
 import type { SwarmNode } from '../node.ts'
-import { doubleWork, needs, TestNetwork, unit } from '../running/_network.ts'
+import { doubleWork, needs, TestNetwork } from '../running/_network.ts'
 
 /** A requester with her own machine, a friend's, and a stranger's that is cheapest and calls itself like the friend. */
 async function lab(t: ExecutionContext) {
@@ -88,7 +88,7 @@ test("a queued job keeps its rule across its requester's crash", async (t) => {
   t.deepEqual(await stranger.history(job), [])
 })
 
-test('what members show to a relay admits them without the name or command, and older providers are left out', async (t) => {
+test('what members show to a relay admits them without the name or command', async (t) => {
   const stage = { program: async () => 0 }
   const shown: Buffer[] = []
   const network = await TestNetwork.create(t, stage, {
@@ -115,10 +115,4 @@ test('what members show to a relay admits them without the name or command, and 
   const [first, second] = shown.slice(-2).map((bytes) => new Gangs(network.name, createVerify()).verifyCommit(bytes, a))
   t.deepEqual([...(first?.members ?? [])].sort(), [a, b].sort())
   t.is(first?.digest, second?.digest)
-
-  const versions = { swarm: '0.3.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
-  const old = await network.start('old', 'provider', { settings: { units: [unit], diskMib: 10_000, versions } })
-  const { outcome, funnel } = await run(`${a},${old.peer}`, 0)
-  t.is(outcome?.cause, 'no-provider')
-  t.true(funnel.refusals.some(({ code }) => code === 'only'))
 })

@@ -46,9 +46,9 @@ interface PeopleFile {
   friends: Friend[]
   bans: Ban[]
   invitations: StoredInvitation[]
-  /** The machines that the owner has marked as their own. Absent in files of older versions. */
+  /** The machines that the owner has marked as their own. */
   own?: PeerId[]
-  /** Removed friends, whose receipts keep their names. Absent in files of older versions. */
+  /** Removed friends, whose receipts keep their names. */
   removed?: Party[]
   /** Absent until the owner has used a member's name. */
   memberNetworks?: NameBindings
@@ -223,7 +223,7 @@ export class People {
     const invitation = this.#invitations().find((each) => each.digest === digest)
     if (invitation === undefined || (invitation.usedBy ?? machine.peer) !== machine.peer) return undefined
     if (this.#banOf(machine.peer) !== undefined || this.#banOf(invitation.name) !== undefined) return undefined
-    // An older version may have created an invitation with a name that is now reserved.
+    // A stored invitation may have a name that is reserved now.
     if (this.#isReserved(invitation.name)) return undefined
     const invitations = this.#stored.invitations.map((each) =>
       each.digest === digest ? { ...each, usedBy: machine.peer } : each

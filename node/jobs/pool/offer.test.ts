@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { swarmVersion } from '../../core/installation.ts'
 import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
@@ -35,8 +36,8 @@ test('a pool at zero refuses what no provider could run, but nothing for a drive
   const { config } = resolveConfig({ flags: { sandbox: 'process' } })
   const host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   const settings: ProviderSettings = {
-    ...providerSettings(config, host, 'self', '0.4.0'),
-    ...expectedCapabilities(config, read(t), '0.4.0'),
+    ...providerSettings(config, host, 'self', swarmVersion()),
+    ...expectedCapabilities(config, read(t), swarmVersion()),
     pool: { max: 4, idleMs: 1, startTimeoutMs: 1, maxTimeMs: HOUR_MS }
   }
   const gpus = { ...parseGpuRequest('A100:2'), minCuda: '13.0' }

@@ -72,7 +72,7 @@ test.serial('an old backup catches up with a later top-up, channel and withdrawa
   earn(1_000_000)
   await provider.wallet.claim()
   await payer.wallet.view()
-  // Version 0.5.0 wrote only these.
+  // The other fields are optional.
   const { settings, channels, claims } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>
   await payer.run({ type: 'fundChannel', channel, balanceMicro: 1_500_000 }, 'channelRead')
   await payer.run({ type: 'fundChannel', channel: { ...channel, provider: 'cy' }, balanceMicro: 70_000 }, 'channelRead')
