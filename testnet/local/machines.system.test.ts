@@ -72,7 +72,7 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
 
   await page.setViewportSize({ width: 1300, height: 900 })
   await page.getByLabel('Search').fill('outdated')
-  t.regex(await page.locator('tbody').innerText(), /not a provider\s+outdated\s+now\s+0\.8\.0/)
+  t.regex(await page.locator('tbody').innerText(), /not a provider\s+outdated.*swarm update\s+now\s+0\.8\.0/)
   await page.getByLabel('Search').fill('ws-100')
   await page.getByRole('link', { name: 'ws-100' }).click()
   await page.getByRole('button', { name: 'Forget' }).click()
@@ -80,9 +80,8 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
   await page.getByText('199 machines').waitFor()
   t.deepEqual(faults, [])
 
-  const { stdout, stderr } = await admin('machines')
-  t.regex(stdout, /^old +member +not a provider .*0\.8\.0/m)
-  t.regex(stderr, /\bold\b.*swarm update/)
+  const { stdout } = await admin('machines')
+  t.regex(stdout, /^old +member +not a provider(?=.*0\.8\.0).*outdated.*swarm update/m)
   t.is(stdout.trimEnd().split('\n').length, 1 + 199)
   t.false(['\u001b', '\u0007', '\u202e'].some((character) => stdout.includes(character)))
   t.regex(stdout, /^ws-7 +member +offline +3 h (\d+ min )?ago +99\.0\.0 +RTX4090 24GB$/m)

@@ -4362,7 +4362,7 @@ export interface Operations {
         machine: string
         /** whether `name` is your own or a friend's, and not the machine's claim */
         isVerified: boolean
-        /** it has an older release, and does not say whether it joined with a token */
+        /** it has not said whether it joined with a token */
         isOutdated: boolean
       }>
       /** this node's join tokens, which end */
