@@ -1,5 +1,5 @@
 /** Splits a job file's `command:` into words. No shell runs it, so text that only a shell understands is refused. */
-import { QUOTED, shellWords } from '../../core/text/words.ts'
+import { QUOTED, shellWords } from '../../core/words.ts'
 import { UsageError } from '../command/errors.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { quote } from 'shlex'
 import { homeFolder } from '../disk/user-folders.ts'
-import { QUOTED, shellWords } from '../text/words.ts'
+import { QUOTED, shellWords } from '../words.ts'
 
 export type Target =
   /** Disables notifications, overriding the setting. */

@@ -3,9 +3,15 @@ import { readFile, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, shownName } from './byte-names.ts'
-import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, IncludedCredentials } from './credentials.ts'
+import {
+  credentialNames,
+  IS_REQUIREMENTS,
+  isCredential,
+  isCredentialPath,
+  IncludedCredentials,
+  scannedText
+} from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
-import { scannedText } from './scanned-text.ts'
 
 /** @param file an absolute path, because directories above the upload matter too, as in `~/.docker/config.json` */
 export async function isCredentialFile(file: string): Promise<boolean> {

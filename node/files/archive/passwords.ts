@@ -10,10 +10,9 @@ import { someNames } from '../../core/text/some-names.ts'
 import { hasToken } from '../../core/text/token-formats.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
-import { anyOf, LITERAL_LOGIN, IncludedCredentials } from './credentials.ts'
+import { anyOf, LITERAL_LOGIN, IncludedCredentials, scannedText } from './credentials.ts'
 import { readPatterns } from './ignore-files.ts'
 import { createSettledCheck, stampOf } from './pack-cache.ts'
-import { scannedText } from './scanned-text.ts'
 
 /** Config files of package managers and build tools. They are scanned first, and have a higher size limit. */
 const TOOL_CONFIG_PATTERN = anyOf(

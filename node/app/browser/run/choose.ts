@@ -1,8 +1,7 @@
 /** Selects the files to upload from a directory, with the same rules as `swarm run`. */
 import { legacyHookDecode } from '@exodus/bytes/encoding-browser.js'
-import { credentialNames, isCredential } from '../../../files/archive/credentials.ts'
+import { credentialNames, isCredential, scannedText } from '../../../files/archive/credentials.ts'
 import { VENV_MARKER_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
-import { scannedText } from '../../../files/archive/scanned-text.ts'
 
 /** A file and its path, relative to the directory that the user dropped or picked. */
 export interface DroppedFile {

@@ -1,6 +1,6 @@
 /** Reads the `#SBATCH` lines of a batch script. */
 import { decodeText } from '../../../core/disk/text-file.ts'
-import { QUOTED, shellWords } from '../../../core/text/words.ts'
+import { QUOTED, shellWords } from '../../../core/words.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { type Conversion, splitWords } from './conversion.ts'
 

@@ -4,14 +4,13 @@ import { someNames } from '../../../core/text/some-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 import { bytesOf, shownName } from '../byte-names.ts'
-import { isCredential } from '../credentials.ts'
+import { isCredential, scannedText } from '../credentials.ts'
 import { readRules } from '../ignore-files.ts'
 import type { IgnoreRules } from '../ignore-rules.ts'
 import { hadSecret } from '../include/included.ts'
 import { secretIn } from '../passwords.ts'
 import type { GitReader } from './reader.ts'
 import type { GitObject, GitState } from './state.ts'
-import { scannedText } from '../scanned-text.ts'
 
 const MAX_BYTES = 32 << 20
 const MAX_NAMES = 5

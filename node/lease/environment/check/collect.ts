@@ -22,7 +22,7 @@ import { describeReadError } from '../project/project-files.ts'
 import { dependenciesWithSets, projectNeeds } from '../project/pyproject.ts'
 import { hasSetupDependencies } from '../project/requirement.ts'
 import { workspaceAbove } from '../project/sources.ts'
-import { hasAnyKey, tryParseToml, valueAt } from '../project/toml.ts'
+import { hasAnyKey, tryParseToml, valueAt } from '../toml.ts'
 import { type Declarations, type DeclaredFile, declaredFile, unchecked } from './declarations.ts'
 
 /** Where the packages of a job come from. */

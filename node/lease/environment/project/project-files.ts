@@ -7,7 +7,7 @@ import type { Reader } from './declared.ts'
 import type { DependencySelection } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
 import { packageProvides } from './program/python-modules.ts'
-import { hasAnyKey, tryParseToml } from './toml.ts'
+import { hasAnyKey, tryParseToml } from '../toml.ts'
 
 /** Readers are imported lazily, so that programs without such files start no slower. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]

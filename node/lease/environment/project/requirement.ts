@@ -15,7 +15,7 @@ import {
   type Origin
 } from './declared.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
-import { tryParseToml, valueAt } from './toml.ts'
+import { tryParseToml, valueAt } from '../toml.ts'
 
 export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /**

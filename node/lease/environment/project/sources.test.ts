@@ -268,8 +268,7 @@ test('a package that providers have is not taken for the project’s own version
   const find = async (line: string) =>
     await findProject(projectFolder(t, { 'requirements.txt': `torch\n${line}`, 'a.py': 'import requests' }), RUN)
   t.deepEqual(linesIn(await find('requests==2.20.0')), ['torch', 'requests==2.20.0'])
-  t.falsy((await find('requests==2.20.0')).isOptional)
-  t.true((await find('requests>=2')).isOptional)
+  t.deepEqual(linesIn(await find('requests>=2')), ['torch', 'requests>=2'])
   await t.throwsAsync(find('git+https://git.example/requests.git'), { message: /needs requests / })
 })
 

@@ -20,7 +20,7 @@ import {
   TORCH
 } from './declared.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
-import { hasAnyKey } from './toml.ts'
+import { hasAnyKey } from '../toml.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { requirementsError } from '../../errors.ts'
-import { hasAnyKey, tryParseToml } from '../toml.ts'
+import { hasAnyKey, tryParseToml } from '../../toml.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
 
