@@ -135,7 +135,7 @@ real(`${NEEDS} members whose probe socket does not open are joined without probi
     probing.up(silentHome),
     silent.up(silentHome)
   ])
-  t.like(await probing.pair(silent), { state: 'up', why: 'an older version, which does not answer pings' })
+  t.like(await probing.pair(silent), { state: 'up', why: 'one of the two cannot probe paths' })
 })
 
 for (const [who, router] of [
