@@ -37,7 +37,6 @@ const LAB = {
     driver: '580.65.06',
     cuda: '13.0',
     hub: true,
-    relayCommit: true,
     features: Object.values(Feature)
   }
 }

@@ -15,12 +15,10 @@ test('a paid plan names its cost in each unit, the deposit, the ceiling and the 
   t.regex(offline, /closed laptop.*the job fails/)
 })
 
-test('a plan names the reserve for a long grace period, and the providers that cut it short', (t) => {
-  const current = row({ payment, graceMs: 127_000, versions: { features: ['paid-grace'] } })
-  const text = costLines([current, row({ ...current, name: 'ben', versions: {} })], false).join('\n')
+test('a plan names the reserve for a long grace period', (t) => {
+  const text = costLines([row({ payment, graceMs: 127_000 })], false).join('\n')
   t.regex(text, /or less if .* --max-grace/)
   t.regex(text, /beyond 37s is billed, and 0.02 USD is reserved/)
-  t.regex(text, /is cut to between 37s and 57s on ben,/)
 })
 
 test('a plan in credits names its cost, and a free one says nothing unless a spare charges', (t) => {
@@ -36,10 +34,9 @@ test('receipts are summed by unit', (t) => {
 })
 
 test('a paid plan says how long the job runs unattended, or how it could', (t) => {
-  const statement = { payment: { currency: 'USD' }, versions: { features: ['advance'] } }
+  const statement = { payment: { currency: 'USD' } }
   const text = (more: object): string => costLines([row({ ...statement, ...more })], false).join('\n')
   t.regex(text({}), /keep this machine online.*\n.*--max-cost 5USD/)
-  t.regex(text({ versions: {} }), /swarm --on HOST.*older Swarm/)
   t.regex(text({ payment: { currency: 'USD', chain: 'base' } }), /swarm --on HOST.*channel/)
   const advanced = text({ maxCostMicro: 5_000_000, advanceMs: 7_230_000 })
   t.regex(advanced, /first 2h even if this machine is offline/)

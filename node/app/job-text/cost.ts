@@ -5,10 +5,9 @@ import { formatAmount, formatTotal } from '../../core/text/money.ts'
 import { plain } from '../format/text.ts'
 import { HOUR_MS, listed } from '../format/units.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
-import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../../protocol/fit/paid-grace.ts'
+import { billedGraceMs, FREE_GRACE_MS } from '../../../protocol/fit/paid-grace.ts'
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
-import { takesAdvance } from '../../../protocol/fit/advance.ts'
 import { paysForText } from '../format/cost.ts'
 import { budgetDurationMs } from '../../jobs/costs/lasting.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
@@ -99,13 +98,12 @@ function offlineLines(paid: readonly PlanRow[], isElastic: boolean, isRange: boo
 }
 
 function unattendedAdvice(paid: readonly PlanRow[]): string {
-  const blocker = paid.find((row) => !takesAdvance(row))
+  const blocker = paid.find((row) => row.payment?.chain !== undefined)
   if (blocker === undefined)
     return paid[0]?.maxCostMicro === undefined
       ? `give it a cost limit, like \`swarm run --max-cost 5${plain(paid[0]?.payment?.currency ?? '')}\``
       : 'raise --max-cost'
-  const reason = blocker.payment?.chain === undefined ? 'runs an older Swarm' : 'is paid through a channel'
-  return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} ${reason}`
+  return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} is paid through a channel`
 }
 
 /** Explains the grace period, which a program gets to exit after it is told to stop, and how it is billed. */
@@ -119,19 +117,9 @@ function graceLines(paid: readonly PlanRow[]): string[] {
     return [
       `grace period: ${grace}${needsNode ? ', or less if this machine is offline' : ''}; a longer --grace is billed beyond ${free}`
     ]
-  const cap = formatDuration(KILL_UNPAID_MS)
-  const graceBillingRows = paid.filter(sellsGrace)
-  const outdatedNames = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
-  const lines: string[] = []
-  if (graceBillingRows.length > 0)
-    lines.push(
-      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(graceBillingRows, billedMs)} is reserved for it`
-    )
-  if (outdatedNames.length > 0)
-    lines.push(
-      `--grace ${grace} is cut to between ${free} and ${cap} on ${listed(outdatedNames)}, whose Swarm is too old to bill it`
-    )
-  return lines
+  return [
+    `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(paid, billedMs)} is reserved for it`
+  ]
 }
 
 function hourlyCost(rows: readonly PlanRow[]): string {

@@ -24,7 +24,6 @@ import { projectRoot } from '../../files/archive/upload-root.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { recentRecords } from '../apply/record.ts'
 import { verifiedRecipe } from '../connection/own-recipes.ts'
-import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 
 const UNSET_VARIABLE_ERROR = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
@@ -60,7 +59,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
   if (outcome?.cause === EndCause.environmentFailed) {
     // A missing compiler gets separate advice, and installing the local package versions would need it too.
     const lacksTool = outcome.lastLines.some((line) => line.includes('failed: No such file'))
-    return FAILED_PACKAGES.has(reasonCodeOf(outcome)) && !lacksTool ? environmentAdvice(dir, [], env) : undefined
+    return FAILED_PACKAGES.has(outcome.reasonCode) && !lacksTool ? environmentAdvice(dir, [], env) : undefined
   }
   const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
   // Applying another project's job would not bring the file here.

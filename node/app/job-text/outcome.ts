@@ -5,7 +5,6 @@ import { withProviderName, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
 import { causeText, reachedLimit } from '../../core/text/end-cause.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
-import { reasonCodeOf, setupSummary } from '../../../protocol/older-texts.ts'
 import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 
 /** Causes for which Swarm passes on the program's own exit code. */
@@ -34,7 +33,7 @@ const SIGNALS: Record<string, number> = {
 export function exitCodeOf(outcome: Outcome, started: boolean): number {
   const { cause, exitCode, signal } = outcome
   // Strict mode can refuse the packages after a setup script, when the job has started but its program has not.
-  if (reasonCodeOf(outcome) === ReasonCode.strict) return ExitCode.notStarted
+  if (outcome.reasonCode === ReasonCode.strict) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
@@ -49,7 +48,7 @@ export function exitCodeOf(outcome: Outcome, started: boolean): number {
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && reasonCodeOf(outcome) !== ReasonCode.strict
+  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && outcome.reasonCode !== ReasonCode.strict
   return isProgramExit && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
@@ -87,7 +86,7 @@ function unpaidText(outcome: Outcome, onProvider: string, detailSuffix: string):
 /** One sentence: `the program exited with 3 on alice`. */
 export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refusal'>, outcome: Outcome): string {
   const { cause, exitCode, signal } = outcome
-  const code = reasonCodeOf(outcome) ?? ''
+  const code = outcome.reasonCode ?? ''
   // Drop a detail that only repeats the exit code or signal.
   const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
   const providerName = providerOf(view, outcome)
@@ -103,7 +102,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
   if (code === ReasonCode.setupScript) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
-    return `the setup script failed${onProvider}: ${plain(setupSummary(outcome))}${advice}`
+    return `the setup script failed${onProvider}: ${plain(outcome.diagnosis?.setupSummary ?? detail)}${advice}`
   }
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:

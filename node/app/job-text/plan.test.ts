@@ -27,7 +27,7 @@ const row = (name: string, startWaitMs: number, role: PlanRow['role'] = 'member'
   startWaitMs,
   transferMs: 0,
   completionMs: 0,
-  versions: { swarm: '', ray: '', python: '', arch: '', features: ['outages'] }
+  versions: { swarm: '', ray: '', python: '', arch: '' }
 })
 const sink = { colors: pc.createColors(false) }
 const rows = [row('birch-otter', 0), row('amber-crane', 29_500), row('dune-lynx', 300_000, 'spare')]
@@ -81,18 +81,14 @@ test('the lines about data sets name the chosen providers where a program does n
   t.deepEqual(dataLines([rowWith('a', 'waits'), rowWith('b', 'whole'), rowWith('c', 'whole')]), [
     'the program starts once all its data has been transferred to b and c'
   ])
-  t.regex(dataLines([rowWith('old', '')]).join(), /older version .* on old: .*swarm\.data\.wait_all/)
 })
 
-test('a plan says where saved files are copied to, and which providers save none', (t) => {
-  const [a, b] = ['a', 'b'].map((name) => ({
-    ...row(name, 0),
-    versions: { ...row(name, 0).versions, dataFiles: 'waits' }
-  }))
-  t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine .* up to 50 GiB.*; backups pause while/)
-  t.regex(savedLine([a!, b!]), /copied to a second provider.*older Swarm of a and b, a restart can mix/)
-  t.notRegex(savedLine([{ ...a!, versions: { ...a!.versions, features: ['joint'] } }]), /older/)
-  t.regex(savedLine([a!, row('old', 0)]), /older version of Swarm runs on old: .* swarm\.storage/)
+test('a plan says where saved files are copied to', (t) => {
+  t.regex(
+    savedLine([row('a', 0), row('spare', 0, 'spare')]),
+    /copied to this machine .* up to 50 GiB.*; backups pause while/
+  )
+  t.regex(savedLine([row('a', 0), row('b', 0)]), /copied to a second provider .* is lower$/)
 })
 
 test('a plan says when the program begins and how long the slowest provider will take, or that nobody knows', (t) => {
@@ -119,7 +115,7 @@ test('the plan shows the links that are known, and says if others are not', (t) 
 test('the plan states the shortest time that a member keeps the job without this machine', (t) => {
   const rows = [
     row('friend', 0),
-    { ...row('older', 0), survivesAbsenceMs: 3_600_000 },
+    { ...row('brief', 0), survivesAbsenceMs: 3_600_000 },
     { ...row('capped', 0), survivesAbsenceMs: 7_200_000 },
     { ...row('stranger', 0, 'spare'), survivesAbsenceMs: 600_000 }
   ]
@@ -133,12 +129,10 @@ test('a plan says where a job survives less than five minutes of outage', (t) =>
       .filter((line) => line.includes('without a link'))
       .join()
   const ben = row('ben', 0)
-  const older = { ...ben, versions: { ...ben.versions, features: [] } }
   const paid = { ...ben, priceMicroPerGpuHour: 1, payment: { currency: 'USD' } }
-  t.regex(note([older]), /older Swarm of ben.* less than 10/)
   t.regex(note([paid]), /paid lease.* less than 1 min/)
   t.is(
-    note([ben]) + note([{ ...paid, advanceMs: 3_600_000 }]) + note([older], true) + note([{ ...older, role: 'spare' }]),
+    note([ben]) + note([{ ...paid, advanceMs: 3_600_000 }]) + note([paid], true) + note([{ ...paid, role: 'spare' }]),
     ''
   )
 })

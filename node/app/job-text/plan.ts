@@ -18,9 +18,7 @@ import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
 import { costLines, rangeLines } from './cost.ts'
 import { planPriceLines } from './prices.ts'
-import { Feature } from '../../../protocol/fit/features.ts'
-import { ridesOutOutages, SURVIVED_OUTAGE_MS } from '../../../protocol/fit/outage.ts'
-import { LOST_MS } from '../../../protocol/limits.ts'
+import { SURVIVED_OUTAGE_MS } from '../../../protocol/fit/outage.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import { paceWarning } from './pace.ts'
 
@@ -48,17 +46,9 @@ export function dependencyKindOf(event: Partial<LogEvent> = {}): DependencyKind 
 /** Explains how the saved files of a restartable job are replicated. */
 export function savedLine(rows: readonly PlanRow[]): string {
   const chosen = rows.filter(({ role }) => role === 'member')
-  // Versions too old to advertise `dataFiles` do not replicate saved files either.
-  const outdated = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
-  if (outdated.length > 0)
-    return `an older version of Swarm runs on ${listed(outdated.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
   const pause = chosen.length === 1 ? '; backups pause while this machine is offline' : ''
-  const older = chosen.filter(({ versions }) => versions.features?.includes(Feature.jointBackups) !== true)
-  const olderNames = listed(older.map(({ name }) => plain(name)))
-  const caveat =
-    older.length === 0 ? '' : `; with the older Swarm of ${olderNames}, a restart can mix files of different moments`
-  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower${pause}${caveat}`
+  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower${pause}`
 }
 
 /**
@@ -66,19 +56,10 @@ export function savedLine(rows: readonly PlanRow[]): string {
  * until the data arrives.
  */
 export function dataLines(rows: readonly PlanRow[]): string[] {
-  const chosen = rows.filter(({ role }) => role === 'member')
-  const namesWithMode = (files: string): string =>
-    listed(chosen.filter(({ versions }) => (versions.dataFiles ?? '') === files).map(({ name }) => plain(name)))
-  const nonStreaming = namesWithMode(DataFiles.whole)
-  const outdated = namesWithMode('')
-  return [
-    ...(nonStreaming === '' ? [] : [`the program starts once all its data has been transferred to ${nonStreaming}`]),
-    ...(outdated === ''
-      ? []
-      : [
-          `an older version of Swarm runs on ${outdated}: there the program sees only files that are already transferred, so call swarm.data.wait_all first`
-        ])
-  ]
+  const names = rows
+    .filter(({ role, versions }) => role === 'member' && versions.dataFiles === DataFiles.whole)
+    .map(({ name }) => plain(name))
+  return names.length === 0 ? [] : [`the program starts once all its data has been transferred to ${listed(names)}`]
 }
 
 function syncLine(mode: string, rows: readonly PlanRow[]): string {
@@ -146,14 +127,13 @@ function offlineLines(rows: readonly PlanRow[]): string[] {
 function outageLines(rows: readonly PlanRow[], range: PlannedRange | undefined): string[] {
   if (range === undefined && rows.filter(({ role }) => role === 'member').length < 2) return []
   const awarded = rows.filter(({ role }) => role !== 'reserve')
-  const older = awarded.filter(({ versions }) => !ridesOutOutages(versions)).map(({ name }) => plain(name))
-  const limit = (ms: number): string =>
-    `the job survives less than ${duration(ms)} without a link between its providers, instead of ${duration(SURVIVED_OUTAGE_MS)}`
-  if (older.length > 0) return [`with the older Swarm of ${listed(older)}, ${limit(LOST_MS)}`]
   const needsRenewals =
     awarded.some(({ payment, advanceMs }) => payment !== undefined && advanceMs === undefined) ||
     range?.highestCost.some(({ currency }) => currency !== undefined) === true
-  return needsRenewals ? [`with a paid lease, ${limit(MAX_UNPAID_MS)}`] : []
+  if (!needsRenewals) return []
+  return [
+    `with a paid lease, the job survives less than ${duration(MAX_UNPAID_MS)} without a link between its providers, instead of ${duration(SURVIVED_OUTAGE_MS)}`
+  ]
 }
 
 /** `6 GPUs: 4 on tower, 1 on desk, 1 on mini` */
@@ -232,8 +212,8 @@ export function planTable(
 type HasRelation = Pick<JobMember, 'relation' | 'isNetworkMember'>
 
 /**
- * A column that marks providers as mine, friend, member or stranger. Omitted for older nodes and jobs, which do not
- * record that.
+ * A column that marks providers as mine, friend, member or stranger. Omitted for stored jobs that have not recorded
+ * that.
  */
 export function ownerColumn(
   { colors }: Pick<Sink, 'colors'>,

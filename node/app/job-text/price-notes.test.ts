@@ -51,7 +51,6 @@ test('a detached job waits for its price only if it may spend money, and never f
   t.regex(await textOf({}, inCredits), /^price: 2 credits/)
   t.is(await textOf({}, offered, inCredits), '')
   t.regex(await textOf(month, offered), /not known yet; `swarm job show j-1`/)
-  t.is(await textOf(month, { name: 'a', phase: 'offered' }), '', 'an older node will never show it')
 })
 
 test('a replica with four GPUs costs four times the price, and uses up a limit four times as fast', (t) => {

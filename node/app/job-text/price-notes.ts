@@ -79,15 +79,13 @@ export async function detachedPrices(client: ApiClient, job: string): Promise<Su
       const { prices, unitsPerJob, isPriceCeiling, maxCostMicro } = view
       return { priced: { prices, unitsPerJob, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], monthlyLimit) }
     }
-    // Nodes up to 0.5.0 report neither prices nor a ceiling.
-    const isOldNode = view !== undefined && view.isPriceCeiling === undefined
-    if (!maySpend || isOldNode) return { priced: {}, lines: [] }
+    if (!maySpend) return { priced: {}, lines: [] }
     if (view?.phase !== 'offered') return { priced: {}, lines: [unknownPriceNote] }
     await sleep(POLL_MS)
   }
 }
 
-/** Undefined for nodes up to 0.4.0, which have no monthly limit. */
+/** Undefined if the request fails: the work is already submitted, so the command must not. */
 async function limitOf(client: ApiClient): Promise<LimitView | undefined> {
   return await responseJson(client.limit.$get()).catch(() => undefined)
 }

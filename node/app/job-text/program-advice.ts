@@ -116,15 +116,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /\bbdb\.BdbQuit$/,
-    'the debugger quit the program. If you got no prompt, as on providers of version 0.3.0, add `--hold 30m` and run the program again in `swarm job exec JOB`'
+    'the debugger quit the program. If you got no prompt, add `--hold 30m` and run the program again in `swarm job exec JOB`'
   ],
   [
     /^EOFError: EOF when reading a line/,
     'the program prompted for input, but jobs are not interactive: pass the value as an argument or with `--env`. For an interactive shell, use `swarm job exec JOB`'
-  ],
-  [
-    /No module named swarm\._notebook$/,
-    'the provider runs an older version of Swarm that does not support notebooks: try again, or ask its owner to update'
   ],
   [
     /(?:^OSError: |cannot load hf:)([\w./-]+)(?: is not a local folder and|: it is gated|: the provider's hub does not)/,
@@ -143,7 +139,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /^Check that all nodes in the cluster have read\/write access to the configured storage path/,
-    "each provider has its own files with `--per-node`, `SWARM_LEAD_FILES=0` or a provider before 0.7.0: keep checkpoints in the run's storage with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`"
+    "each provider has its own files with `--per-node` or `SWARM_LEAD_FILES=0`: keep checkpoints in the run's storage with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`"
   ],
   [
     /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,

@@ -13,27 +13,26 @@ import { maxTimeFlag } from '../../core/text/waiting-for-busy.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import type { MismatchFields } from '../../../protocol/fit/mismatch.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
-import { mismatchIn, restrictionOf } from '../../../protocol/older-texts.ts'
 
 /** Explanations of a missing feature, by what the provider has instead, or else by the feature. */
 const MISSING_FEATURES: Readonly<Record<string, string>> = {
-  incl: 'runs an older version of Swarm, which has no --include for large paths and symlinks; use --data, or its owner can run `swarm update`',
-  sync: 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`',
-  cwd: 'runs an older version of Swarm, which cannot start in a subdirectory of a --repository; submit from the root of the repository, or its owner can run `swarm update`',
-  pwd: 'cannot give a job your paths: it has the process sandbox, or its Swarm or Linux is too old; run the job without --in-place',
-  strict:
-    'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`',
+  pwd: 'cannot give a job your paths: it has the process sandbox, or its Linux is too old; run the job without --in-place',
   volumes:
-    'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume',
+    'keeps no volumes: its owner has disabled them, it runs without root, or its Linux is too old; remove --volume',
   [SHARED_FOR_TRUSTED]:
     'allows --shared only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`',
   shared:
-    'cannot mount a --shared directory: it has the process sandbox, no sshfs or /dev/fuse, an older version of Swarm, or has disabled it; its owner sees why with `swarm doctor`'
+    'cannot mount a --shared directory: it has the process sandbox, no sshfs or /dev/fuse, or has disabled it; its owner sees why with `swarm doctor`'
 }
 
-/** What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID. */
+const NO_FIELDS: MismatchFields = { field: '', asked: '', have: '' }
+
+/**
+ * What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID. Only stored jobs have the
+ * codes that are left out.
+ */
 const EXPLANATIONS: Record<
-  RefusalCode,
+  Exclude<RefusalCode, 'forget' | 'only'>,
   (requesterPeer: string, fields: MismatchFields, refusal: PriceRefusal) => string
 > = {
   [RefusalCode.notAllowed]: (requesterPeer, { field }) =>
@@ -63,33 +62,26 @@ const EXPLANATIONS: Record<
   [RefusalCode.disk]: () =>
     'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache',
   [RefusalCode.environment]: () =>
-    'does not install requirements, or not from the index they specify; remove --requirements or the index line',
-  [RefusalCode.hub]: () =>
-    'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
-  [RefusalCode.forget]: () =>
-    'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
+    'does not install requirements, or not from the index they specify; use --requirements none, or remove the index line',
+  [RefusalCode.hub]: () => 'does not download from model hubs; download the model and pass its directory with --data',
   [RefusalCode.feature]: (_, { asked, have }) =>
     (have === SHARED_FOR_TRUSTED ? MISSING_FEATURES[have] : ownValue(MISSING_FEATURES, asked)) ??
-    'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
+    'lacks a feature that the job needs: it runs without root, or its owner has disabled it',
   [RefusalCode.image]: (_, { field, have: arch }) =>
     field !== 'image.arch' || !/^\w+$/.test(arch)
-      ? 'cannot run this container image: it runs without root, its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
+      ? 'cannot run this container image: it runs without root, its owner does not allow the registry, or its CPU architecture differs'
       : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``,
   [RefusalCode.packages]: () =>
-    'does not install Debian 12 packages: it runs without root, its OS is older or different, its CPU is not x86-64, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
-  [RefusalCode.only]: () =>
-    'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
+    'does not install Debian 12 packages: it runs without root, its OS is older or different, its CPU is not x86-64, or its owner disabled them; remove --apt, or use --image with a container image that has the programs',
   [RefusalCode.isolation]: (_, { asked }) =>
     asked === 'paths'
       ? 'has no fixed paths like /work or /data, which the job names or requires; use relative paths, $SWARM_DATA and $SWARM_OUTPUT, or pass --isolation any'
-      : asked === 'vars'
-        ? 'runs an older version of Swarm, which cannot translate the paths of --shell-env; its owner can run: swarm update'
-        : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
+      : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
     `has a different Ray or Python version or, with --requirements, a different architecture; ask for Ray ${OLDEST_RAY} or later, remove --python, or lower --nodes`,
   [RefusalCode.udp]: () =>
-    `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
+    `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; ${UDP_ADVICE}`,
   [RefusalCode.noRuntime]: (_, { field }) =>
     field === UNREADABLE_CHAIN_FIELD
       ? 'cannot check deposits now, because its RPC endpoint fails; nothing was deposited; queue the job with --wait 10m'
@@ -124,9 +116,7 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, requeste
   return refusals
     .toSorted((a, b) => b.count - a.count)
     .map(({ code, count: times, ...refusal }) => {
-      const text = Object.hasOwn(EXPLANATIONS, code)
-        ? EXPLANATIONS[code as RefusalCode](requesterPeer, mismatchIn(refusal), refusal)
-        : 'refused'
+      const text = ownValue(EXPLANATIONS, code)?.(requesterPeer, refusal.mismatch ?? NO_FIELDS, refusal) ?? 'refused'
       const detail = code === RefusalCode.price ? priceDetail(refusal) : rewordMismatch(refusal)
       return `${times} × ${plain(refusalLabel(code))}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
@@ -146,7 +136,7 @@ export function poolCapacity({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
 
 /** Why some providers did not receive the offer. */
 export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
-  const restriction = outcome && restrictionOf(outcome)
+  const restriction = outcome?.restriction
   return restriction === undefined ? [] : [`  ${plain(restriction)}`]
 }
 

@@ -4,7 +4,7 @@ import { responseJson, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
-import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
+import { EndCause, ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { PROJECT_REJECTED_WARNING } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import { printDetached } from '../connection/background-work.ts'
@@ -241,9 +241,9 @@ async function loadLocalAdvice(client: ApiClient, view: JobView): Promise<string
   )
 }
 
-/**
- * Causes that clock skew can explain. Older versions also drop a running job's messages because of their timestamps.
- */
+const NO_PACKAGES_ADVICE = 'if the program needs none of these packages, or installs its own, use `--requirements none`'
+
+/** Causes that clock skew can explain. */
 const CLOCK_SKEW_CAUSES: readonly EndCause[] = [
   EndCause.noProvider,
   EndCause.notStarted,
@@ -314,7 +314,8 @@ export function failureLines(
   }
   const advice =
     (lacksUnsharedFile(view) ? unsharedWarnings(view)[0] : localAdvice) ??
-    programAdvice(errorLinesByCause[outcome.cause as keyof typeof errorLinesByCause] ?? [], view.image !== undefined)
+    programAdvice(errorLinesByCause[outcome.cause as keyof typeof errorLinesByCause] ?? [], view.image !== undefined) ??
+    (outcome.reasonCode === ReasonCode.packages ? NO_PACKAGES_ADVICE : undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
   return lines
 }

@@ -7,7 +7,6 @@ import { units } from '../format/gpus.ts'
 import { withProviderName, plain } from '../format/text.ts'
 import { duration, listed, priceText, shortPeer } from '../format/units.ts'
 import { ReasonCode, type Reason } from '../../../protocol/messages/messages.ts'
-import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
 /** The relay that a pair of providers uses. Empty if it needs none. */
 export function relayOf(event: LogEvent, view: JobView): string {
@@ -92,8 +91,7 @@ export function reason(event: LogEvent): string {
   const detailText = plain(detail || causeName(cause) || 'no reason given')
   // If two providers could not connect, the reason already names them.
   if (!failedName) return detailText
-  if (reasonCodeOf({ cause, detail, reasonCode }) === ReasonCode.noTunnel)
-    return withProviderName(detailText, plain(failedName))
+  if (reasonCode === ReasonCode.noTunnel) return withProviderName(detailText, plain(failedName))
   return event['restart'] === true ? `lost ${plain(failedName)}: ${detailText}` : `${plain(failedName)}: ${detailText}`
 }
 

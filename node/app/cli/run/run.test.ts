@@ -142,7 +142,8 @@ test('a job that cannot be paid for ends with the reason and the next step', (t)
   const outcome = { cause: EndCause.unpaid, exitCode: 0, signal: '', peer: '', detail: 'raise it', lastLines: [] }
   t.deepEqual([exitCodeOf(outcome, true), exitCodeOf(outcome, false)], [124, 122])
   t.regex(failureLines(sinkOf().sink, jobOf({ outcome, startedAt: 1 }), 'me').join(), /not be paid for: raise it/)
-  const refusals = [{ code: 'price', count: 1, example: 'currency: asked credits, have TEST' }]
+  const mismatch = { field: 'currency', asked: 'credits', have: 'TEST' }
+  const refusals = [{ code: 'price', count: 1, example: '', mismatch }]
   t.regex(refusalLines({ refusals }, 'me').join(), /swarm limit 50TEST/)
 })
 
@@ -189,6 +190,15 @@ test('providers that could not be joined are named, with what helps and where th
     'two providers could not connect to each other: udp between alice and bob: UDP is blocked at alice'
   )
   t.regex(failureLines(sinkOf().sink, view, 'me').join('\n'), /UPnP.*swarm job show j-\w+ --network/)
+})
+
+test('a failed installation names the flag that skips it', (t) => {
+  const advice = (reasonCode: string): string => {
+    const outcome = { cause: EndCause.environmentFailed, exitCode: 0, signal: '', peer: '', detail: '', lastLines: [] }
+    return failureLines(sinkOf().sink, jobOf({ outcome: { ...outcome, reasonCode } }), 'me').join()
+  }
+  t.regex(advice('packages'), /use `--requirements none`/)
+  t.is(advice('image'), '')
 })
 
 test('a failed program that needs a package, or starts Ray by itself, is told what to write instead', (t) => {
