@@ -17,7 +17,7 @@ const COMMANDS: Array<[string[], RegExp, string[]]> = [
     ['providers', 'seen', 'matched', 'failed']
   ],
   [['provider'], /offers +A100 80GB \(claimed\)/, ['settings', 'leases', 'draining']],
-  [['queue'], /^$/, ['queue', 'jobs']],
+  [['queue'], /^$/, ['queue', 'totals']],
   [['ps'], /j-00112233445566aa +train +succeeded +1 +bob/, ['jobs']],
   [['job', 'list'], /j-00112233445566aa +train +succeeded +1 +bob/, ['jobs']],
   [['job', 'list', '--state', 'ended', '--grep', 'TRAIN'], /j-00112233445566aa .* python train\.py/, ['jobs']],

@@ -10,8 +10,16 @@ import { exitOnClosedPipe } from '../terminal/output.ts'
 /** @param isStartCommand whether the command is `start`, which keeps running when its output pipe closes */
 export async function runCommand(rawArgv: string[], isStartCommand: boolean): Promise<void> {
   exitOnClosedPipe(isStartCommand)
-  const argv = expandSynonym(rawArgv)
+  const isRestart = isStartCommand && (await import('../daemon/again.ts')).isRestartedProcess(process.env)
+  const argv = isRestart ? await restartArguments(rawArgv) : expandSynonym(rawArgv)
   process.exitCode = await execute(await programFor(argv, isStartCommand), argv)
+}
+
+/** Also changes `process.argv`, from which a confined node and the next restart get their arguments. */
+async function restartArguments(rawArgv: readonly string[]): Promise<string[]> {
+  const argv = (await import('./start/restart-arguments.ts')).withCurrentFlags(rawArgv)
+  process.argv.splice(2, Infinity, ...argv)
+  return argv
 }
 
 async function programFor(argv: readonly string[], isStartCommand: boolean): Promise<Command> {

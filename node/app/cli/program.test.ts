@@ -67,7 +67,7 @@ test('a synonym runs a command that exists, and hides none', async (t) => {
 })
 
 for (const path of ['start', 'service install']) {
-  test(`swarm ${path} takes times and sizes with units, and their earlier flags without showing them`, async (t) => {
+  test(`swarm ${path} takes times and sizes with units`, async (t) => {
     const given = async (typed: string): Promise<unknown> => {
       const command = await commandAt(path)
       command.parseOptions(typed.split(' '))
@@ -75,9 +75,7 @@ for (const path of ['start', 'service install']) {
     }
     const expected = { maxTermMs: 86_400_000, memoryMib: 512, savedMib: 2048 }
     t.like(await given('--max-term 24h --memory 512MiB --max-saved 2GiB'), expected)
-    t.like(await given('--max-term-ms 86400000 --memory-mib 512 --saved-mib 2048'), expected)
     await t.throwsAsync(given('--memory 512'), { message: /^--memory: '512' has no unit/ })
-    await t.throwsAsync(given('--memory 1GB --memory-mib 512'), { message: /--memory-mib is the same setting/ })
     t.notRegex(await helpOf(path), /-(ms|mib|gib|days)\b/)
   })
 }
@@ -121,18 +119,6 @@ for (const [path, flag] of [
       help.split('\n').filter((line) => line.length > 80),
       []
     )
-  })
-}
-
-for (const [former, name] of [
-  ['keeper', 'maintainer'],
-  ['steps', 'pipeline']
-] as const) {
-  test(`swarm ${former} is a hidden alias of swarm ${name}`, async (t) => {
-    t.is((await commandAt(former)).name(), name)
-    t.regex(await helpOf(former), new RegExp(`^Usage: swarm ${name} `))
-    t.regex(await helpOf(''), new RegExp(`^ {2}${name} `, 'm'))
-    t.notRegex(await helpOf(''), new RegExp(`(^ {2}|\\|)${former}\\b`, 'm'))
   })
 }
 

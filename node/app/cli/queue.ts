@@ -29,16 +29,9 @@ const JOB_ID_CHARS = 18
 export async function showQueue(invocation: Invocation<object>): Promise<void> {
   const { flags, output, env } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const response = client.queue.$get()
-  if (Number((await response).status) === 404) {
-    output.err.line('the node is too old to list the queue, so these are your own jobs; update and restart it')
-    return await (await import('./job/list.ts')).listJobs(invocation)
-  }
-  const queue = await responseJson(response)
-  if (!output.json) return printQueue(output, queue)
-  // Up to 0.6.0 this command was a synonym of `swarm ps`, whose fields it keeps.
-  const { jobs, next } = await responseJson(client.jobs.$get({ query: {} }))
-  printJson(output, { queue, totals: userTotals(queue), jobs, next })
+  const queue = await responseJson(client.queue.$get())
+  if (output.json) printJson(output, { queue, totals: userTotals(queue) })
+  else printQueue(output, queue)
 }
 
 function printQueue({ out, err }: Output, queue: NetworkQueue): void {

@@ -23,9 +23,6 @@ export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 /** Common flags that take a value, and may appear before or between subcommand names. */
 const FLAGS_WITH_VALUE: ReadonlySet<string> = new Set(['--data-dir', '--api-socket', '--on'])
 
-/** `queue` was a synonym of `ps` up to 0.6.0, and stays one with these flags. */
-const PS_FLAG = /^(?:-[an]|--(?:all|flat|grep|limit|name|since|state)(?:=|$))/
-
 /** Replaces a synonym at the start of the arguments with its command. */
 export function expandSynonym(argv: readonly string[]): string[] {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
@@ -37,9 +34,6 @@ export function expandSynonym(argv: readonly string[]): string[] {
     if (positionalIndexes.length === 1 && argv.includes('--all')) return ['--help', '--all']
     positionalIndexes.shift()
   }
-  const [first = 0, second] = positionalIndexes
-  if (argv[first] === 'queue' && (second !== undefined || argv.some((word) => PS_FLAG.test(word))))
-    return argv.with(first, 'ps')
   for (const indexes of [positionalIndexes.slice(0, 2), positionalIndexes.slice(0, 1)]) {
     const phrase = indexes.map((index) => argv[index]).join(' ')
     const command = Object.keys(SYNONYMS).find((name) => SYNONYMS[name]?.includes(phrase))

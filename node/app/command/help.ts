@@ -7,29 +7,13 @@ export const GLOBAL_GROUP = 'Global options:'
 /** Heading of a command's most used flags. It must match the heading in the tables of settings and job fields. */
 export const COMMON_GROUP = 'Common options:'
 
-/** Earlier names of commands. They work as aliases, but help does not show them. */
-const formerNames = new WeakMap<Command, string>()
-
-/** Keeps the earlier name of a renamed command working. */
-export function formerly<C extends Command>(name: string, command: C): C {
-  formerNames.set(command, name)
-  return command.alias(name)
-}
-
-function withoutFormerName(command: Command, text: string): string {
-  const name = formerNames.get(command)
-  return name === undefined ? text : text.replace(`|${name}`, '')
-}
-
 const defaultHelp = new Help()
 
 export const HELP_LAYOUT: HelpConfiguration = {
   sortSubcommands: false,
   showGlobalOptions: false,
   // Every command has options, so `[options]` would only take space from the descriptions.
-  subcommandTerm: (command) =>
-    withoutFormerName(command, defaultHelp.subcommandTerm(command)).replace(' [options]', ''),
-  commandUsage: (command) => withoutFormerName(command, defaultHelp.commandUsage(command)),
+  subcommandTerm: (command) => defaultHelp.subcommandTerm(command).replace(' [options]', ''),
   groupItems<T extends Command | Option>(all: T[], visible: T[], groupOf: (item: T) => string): Map<string, T[]> {
     const groups = [...defaultHelp.groupItems(all, visible, groupOf)]
     // The global flags are defined first, but matter least.

@@ -1,5 +1,4 @@
 /** Resolves a job by its id, an id prefix or its name. */
-import { byFormerName } from '../../jobs/job-name.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { connectTo } from './connect.ts'
@@ -44,15 +43,9 @@ export async function resolveJob(client: ApiClient, text: string | undefined, er
     const { jobs } = await responseJson(
       client.jobs.$get({ query: { name: idOrName.slice(0, 64), limit: '1', ...filter } })
     )
-    // 0.1.0 nodes ignore the filter and return all jobs.
     return jobs.find(({ job, name }) => isJobId(job) && name === idOrName)
   }
   const latestJob = await latest()
-  const renamed = await byFormerName(idOrName, latestJob, async () => {
-    const { jobs } = await responseJson(client.jobs.$get({ query: { text: idOrName.slice(0, 64), plans: 'false' } }))
-    return jobs.filter(({ job }) => isJobId(job))
-  })
-  if (renamed !== undefined) return renamed.job
   if (err !== undefined && latestJob !== undefined) await noteSharedName(client, idOrName, err)
   // Prefer a real job to a later dry run with the same name. The filter `plans: 'false'` excludes dry runs.
   if (latestJob?.dryRun === true) return ((await latest({ plans: 'false' })) ?? latestJob).job

@@ -7,7 +7,7 @@ import { membershipFile, readMembership, TOKEN_FILE_VARIABLE, TOKEN_VARIABLE } f
 import { configFileOf } from './paths.ts'
 import { projectBootstrapAddresses, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
-import { CONFIG_KEYS, type Config, type ConfigKey, keyFlagOf, nameOf, variableOf } from './table.ts'
+import { CONFIG_KEYS, type Config, type ConfigKey, flagOf, nameOf, variableOf } from './table.ts'
 import { damageOf } from '../state/last-good.ts'
 import { stricterOf } from '../text/only.ts'
 import { refuseSpecialFiles } from '../disk/planted.ts'
@@ -185,7 +185,7 @@ function pickSource(
   env: NodeJS.ProcessEnv
 ): { source: ConfigSource; field: string; raw: unknown } {
   const flag = inputs.flags?.[key]
-  if (flag !== undefined) return { source: 'flag', field: keyFlagOf(key), raw: flag }
+  if (flag !== undefined) return { source: 'flag', field: flagOf(key), raw: flag }
   const variable = variableOf(key)
   const text = env[variable]
   if (text !== undefined && text !== '') return { source: 'environment', field: variable, raw: text }

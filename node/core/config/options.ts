@@ -1,13 +1,12 @@
 /** Exposes settings as command-line flags, and as the rows of `swarm config`. */
 import { HELP_HEADINGS } from './definition.ts'
-import { ConfigError } from './errors.ts'
 import type { ConfigSource, LoadedConfig } from './load.ts'
 import { defaultOf, HIDDEN, parseWithUnit, settingOf } from './setting.ts'
 import {
   CONFIG_KEYS,
   flagOf,
   groupOf,
-  keyFlagOf,
+  hasUnitInKey,
   nameOf,
   variableOf,
   type Config,
@@ -19,8 +18,6 @@ import {
 export interface ConfigOption {
   key: ConfigKey
   flags: string
-  /** An alias with the unit in its name, such as `--memory-mib`. Hidden in `--help`. */
-  hiddenFlags?: string
   description: string
   /** Its heading in `--help`. */
   heading: string
@@ -37,7 +34,6 @@ export function configOptions(keys: readonly ConfigKey[] = CONFIG_KEYS): ConfigO
     return {
       key,
       flags: `${flag}${value}`,
-      ...(keyFlagOf(key) !== flag && { hiddenFlags: `${keyFlagOf(key)}${value}` }),
       heading: HELP_HEADINGS[topic],
       description: isNegatedFlag
         ? `do not ${description} (${variableOf(key)}=false)`
@@ -56,33 +52,25 @@ interface ParsedCommand {
 /**
  * The settings that were passed as flags, excluding commander's implicit defaults, such as `mdns: true` for
  * `--no-mdns`.
- * @throws ConfigError if a duration or size is invalid, or is passed under both of its names
+ * @throws ConfigError if a duration or size is invalid
  */
 export function givenFlags(command: ParsedCommand): Record<string, unknown> {
   const valueOf = (name: string): unknown =>
     command.getOptionValueSource(name) === 'cli' ? command.opts()[name] : undefined
   const settings: Record<string, unknown> = {}
   for (const key of CONFIG_KEYS) {
-    if (valueOf(key) !== undefined) settings[key] = valueOf(key)
-    const attribute = nameOf(key).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
-    const text = valueOf(attribute)
-    if (attribute === key || typeof text !== 'string') continue
-    if (key in settings)
-      throw new ConfigError(flagOf(key), text, 'only one of them', { problem: `${keyFlagOf(key)} is the same setting` })
-    settings[key] = parseWithUnit(key, text, flagOf(key))
+    const value = valueOf(nameOf(key).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase()))
+    if (value !== undefined) settings[key] = hasUnitInKey(key) ? parseWithUnit(key, String(value), flagOf(key)) : value
   }
   return settings
 }
 
-/**
- * For backward compatibility, some settings read a unitless number as milliseconds. Warns, because the user may mean
- * seconds.
- */
+/** Some settings read a unitless number as milliseconds. Warns, because the user may mean seconds. */
 export function bareTimeWarnings(rawValues: Readonly<Record<string, unknown>>): string[] {
   return CONFIG_KEYS.flatMap((key) => {
     const text = rawValues[key]
     const isBare = typeof text === 'string' && /^[\d.]+$/.test(text) && Number(text) !== 0
-    if (!isBare || settingOf(key).kind.placeholder !== 'TIME' || keyFlagOf(key) !== flagOf(key)) return []
+    if (!isBare || settingOf(key).kind.placeholder !== 'TIME' || hasUnitInKey(key)) return []
     return `${nameOf(key)} ${text} means ${text} milliseconds; for seconds, write ${text}s`
   })
 }
@@ -106,7 +94,7 @@ export function addUnit(key: ConfigKey, value: string): string {
   return withUnit !== undefined && /^\d+$/.test(value) ? withUnit.write(Number(value)) : value
 }
 
-/** One row of `swarm config --json`. `value` is text that its `flag` and `variable` would accept. */
+/** One row of `swarm config --json`. `value` is text that its `variable` would accept. */
 export interface ConfigRow {
   key: ConfigKey
   group: ConfigGroup
@@ -125,7 +113,7 @@ export function listConfig({ config, sources }: LoadedConfig): ConfigRow[] {
       key,
       group: groupOf(key),
       variable: variableOf(key),
-      flag: keyFlagOf(key),
+      flag: flagOf(key),
       value: shownValue(key, config[key]),
       source: sources[key],
       description

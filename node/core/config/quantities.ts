@@ -49,7 +49,7 @@ function quantity(unit: Unit, min: number, max: number, accepted: string): Kind<
     schema: z.union([z.number(), z.string().trim().transform(read)]).pipe(z.number().int().min(min).max(max)),
     accepted: `${accepted}, or a whole number of ${unit.name}`,
     placeholder: unit.placeholder,
-    // Write a unitless number, which older nodes expect in variables and backups.
+    // The key and the variable name the unit, and scripts read the number from `swarm config --json`.
     write: String,
     withUnit: { accepted, write: unit.write }
   }

@@ -25,6 +25,8 @@ export type Config = { [K in ConfigKey]: (typeof CONFIG_TABLE)[K] extends Settin
 /** All keys in the table's order. */
 export const CONFIG_KEYS = Object.keys(CONFIG_TABLE) as ConfigKey[]
 
+const UNIT_SUFFIX = /(Ms|Days|Mib|Gib)$/
+
 export function groupOf(key: ConfigKey): ConfigGroup {
   return CONFIG_GROUPS.find((group) => key in GROUPS[group]) as ConfigGroup
 }
@@ -38,26 +40,19 @@ export function variableOf(key: ConfigKey): string {
  * The setting's name on the command line, without a unit suffix: `meshPorts` → `mesh-ports`, `maxTermMs` → `max-term`.
  */
 export function nameOf(key: ConfigKey): string {
-  return CONFIG_TABLE[key].name ?? kebabCase(key.replace(/(Ms|Days|Mib|Gib)$/, ''))
+  return CONFIG_TABLE[key].name ?? kebabCase(key.replace(UNIT_SUFFIX, ''))
 }
 
 /** `meshPorts` → `--mesh-ports`. The flag of a setting that is on by default switches it off: `mdns` → `--no-mdns`. */
 export function flagOf(key: ConfigKey): string {
-  return flagNamed(key, nameOf(key))
+  return `--${CONFIG_TABLE[key].default === true ? 'no-' : ''}${nameOf(key)}`
 }
 
-/**
- * The flag for the full key, including its unit, such as `--memory-mib`. If it differs from `flagOf`, it is a hidden
- * alias.
- */
-export function keyFlagOf(key: ConfigKey): string {
-  return flagNamed(key, kebabCase(key))
+/** Whether the key names the unit of a plain number, as `memoryMib` does. Its flag then needs a value with a unit. */
+export function hasUnitInKey(key: ConfigKey): boolean {
+  return UNIT_SUFFIX.test(key)
 }
 
-function flagNamed(key: ConfigKey, name: string): string {
-  return `--${CONFIG_TABLE[key].default === true ? 'no-' : ''}${name}`
-}
-
-function kebabCase(key: string): string {
+export function kebabCase(key: string): string {
   return key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()
 }

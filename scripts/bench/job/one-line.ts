@@ -27,7 +27,7 @@ export const bench: Bench = {
     const cwd = folder('project')
     mkdirSync(cwd)
     writeFileSync(join(cwd, 'main.py'), 'print(6 * 7)\n')
-    cleanup.defer((await startNode({ dataDir, flags: ['--cpus', '2', '--memory-mib', '3000'] })).stop)
+    cleanup.defer((await startNode({ dataDir, flags: ['--cpus', '2', '--memory', '3000MiB'] })).stop)
     const options = { cwd, env: testnetEnvironment({ SWARM_DATA_DIR: dataDir }), extendEnv: false, timeout: 120_000 }
     const runs: Record<string, number[]> = {}
     // The first round warms up.

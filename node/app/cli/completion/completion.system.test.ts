@@ -35,8 +35,8 @@ test('bash completes commands, flags and jobs, and leaves files to the shell', a
   }
   t.deepEqual(await completed('st'), ['start', 'stop', 'status'])
   t.deepEqual(await completed('pi'), ['pipeline'])
-  t.deepEqual(await completed('steps', 'w'), ['watch'], 'a former name is not offered, but still completes')
-  t.deepEqual(await completed('keeper', 'p'), ['publish'])
+  t.deepEqual(await completed('pipeline', 'w'), ['watch'])
+  t.deepEqual(await completed('maintainer', 'p'), ['publish'])
   t.deepEqual(await completedJobs('cancel', ''), [ACTIVE])
   t.deepEqual(await completedJobs('ssh', ''), [ACTIVE])
   t.deepEqual((await completedJobs('logs', 'j-')).toSorted(), [JOB, ACTIVE])

@@ -4,7 +4,6 @@
  */
 import { NodeErrorCode } from '../../../core/errors.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { hasFormerName } from '../../../jobs/job-name.ts'
 import type { Invocation } from '../../command/command.ts'
 import { printFailure, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -21,7 +20,6 @@ import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workload
 import { CANCELED_WHILE_UNREACHABLE } from '../../../core/text/unreachable.ts'
 import { within } from '../../../core/waiting.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
-import { reasonCodeOf } from '../../../../protocol/older-texts.ts'
 import { LEAD_GIVEN_UP } from '../../../../protocol/messages/messages.ts'
 
 /** How often a stopping job is checked for an unreachable provider. */
@@ -121,7 +119,6 @@ async function selectForStopAll({
     const service = services.find(hasName)
     if (service !== undefined) throw notAJobError(service, nodeSelectionFlags(flags))
     if (workloads.some(hasName)) continue
-    jobs.push(...active.filter((view) => hasFormerName(view, word) && !jobs.includes(view)))
     const id = await resolveJob(client, word)
     if (!jobs.some(({ job }) => job === id)) jobs.push(await fetchJob(client, id))
   }
@@ -196,7 +193,7 @@ async function stopJob({ client, flags, output: { err } }: StopContext, initialV
 
 /** Whether the provider is unreachable, or was until this node gave up on it. */
 function isUnreachable({ unreachableSinceAt, outcome }: JobView): boolean {
-  return unreachableSinceAt !== undefined || LEAD_GIVEN_UP.includes(reasonCodeOf(outcome))
+  return unreachableSinceAt !== undefined || LEAD_GIVEN_UP.includes(outcome?.reasonCode)
 }
 
 async function untilEndedOrUnreachable(client: ApiClient, initialView: JobView): Promise<JobView> {

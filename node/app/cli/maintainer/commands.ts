@@ -1,18 +1,11 @@
-/**
- * Defines `swarm maintainer`, for the people who maintain an open network. "Keeper" is the former word for a
- * maintainer, and a "seed" is a bootstrap node.
- */
-import { type Command, Option } from 'commander'
+/** Defines `swarm maintainer`, for the people who maintain an open network. A "seed" is a bootstrap node. */
+import type { Command } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
-import { formerly } from '../../command/help.ts'
 import { collectRepeated } from '../../submit/job/flags.ts'
 
 export function addMaintainerCommands(program: Command): void {
   const add = subcommandAdder(
-    formerly(
-      'keeper',
-      subcommandAdder(program)('maintainer', 'create, sign and publish the network file of an open network')
-    )
+    subcommandAdder(program)('maintainer', 'create, sign and publish the network file of an open network')
   )
   add('key', 'create a maintainer key, or show the public key of an existing one')
     .runs(() => import('./key.ts'), 'maintainerKey')
@@ -28,7 +21,6 @@ export function addMaintainerCommands(program: Command): void {
       'remove a maintainer who has left or lost their key; can be repeated',
       collectRepeated
     )
-    .addOption(new Option('--without-keeper <KEY>').argParser(collectRepeated).hideHelp())
     .option('--without-seed <PEER>', 'remove a bootstrap node; can be repeated', collectRepeated)
     .option('--exclude <PEER>', 'temporarily ban the jobs of this peer from the whole network')
     .option('--why <TEXT>', 'with --exclude: the reason, which is public')
@@ -63,7 +55,6 @@ function addDraftOptions<C extends Command>(draft: C): C {
       'add a maintainer, by the key that `swarm maintainer key` prints; can be repeated',
       collectRepeated
     )
-    .addOption(new Option('--keeper <KEY>').argParser(collectRepeated).hideHelp())
     .option('--threshold <N>', 'number of maintainer signatures required (default: a majority)')
     .option(
       '--seed <ADDRESS>',

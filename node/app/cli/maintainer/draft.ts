@@ -22,8 +22,6 @@ import { fileJson, showFile } from './show.ts'
 
 interface DraftFlags {
   maintainer?: string[]
-  /** The former name of `maintainer`. */
-  keeper?: string[]
   threshold?: string
   seed?: string[]
   strangers?: string
@@ -33,8 +31,6 @@ interface DraftFlags {
 
 interface ChangeFlags extends DraftFlags {
   withoutMaintainer?: string[]
-  /** The former name of `withoutMaintainer`. */
-  withoutKeeper?: string[]
   withoutSeed?: string[]
   exclude?: string
   why?: string
@@ -46,7 +42,7 @@ interface ChangeFlags extends DraftFlags {
 export async function newFile(invocation: Invocation<DraftFlags>): Promise<void> {
   const { flags, args } = invocation
   const network = args[0] ?? ''
-  if (addedMaintainers(flags).length === 0)
+  if (flags.maintainer === undefined)
     throw new UsageError(
       'a network needs maintainers',
       'each of them runs `swarm maintainer key`; add the printed keys with --maintainer'
@@ -61,10 +57,9 @@ export async function draftFile(invocation: Invocation<ChangeFlags>): Promise<vo
   if (problem !== undefined) throw notFinished(`version ${previous.file.version}`, problem)
   const validity = validityPeriod(flags)
   const draft = draftOf(previous, validity.madeAt)
-  const remainingMaintainers = removeByPeerId('--without-maintainer', draft.keepers, flags.withoutMaintainer)
   const revised = {
     ...draft,
-    keepers: removeByPeerId('--without-keeper', remainingMaintainers, flags.withoutKeeper),
+    keepers: removeByPeerId('--without-maintainer', draft.keepers, flags.withoutMaintainer),
     seeds: removeByPeerId('--without-seed', draft.seeds, flags.withoutSeed),
     exclusions: [
       ...removeByPeerId('--readmit', draft.exclusions, flags.readmit),
@@ -93,12 +88,9 @@ function removeByPeerId<T extends PeerId | { peer: PeerId }>(
   return all.filter((one) => !names.includes(idOf(one)))
 }
 
-function addedMaintainers({ maintainer = [], keeper = [] }: DraftFlags): PeerId[] {
-  return [...maintainer.map((key) => peerId('--maintainer', key)), ...keeper.map((key) => peerId('--keeper', key))]
-}
-
 function applyFlags(draft: Draft, flags: DraftFlags): Draft {
-  const maintainers = [...new Set([...draft.keepers, ...addedMaintainers(flags)])]
+  const addedMaintainers = (flags.maintainer ?? []).map((key) => peerId('--maintainer', key))
+  const maintainers = [...new Set([...draft.keepers, ...addedMaintainers])]
   const added = (flags.seed ?? []).map(parseBootstrapAddress)
   const seeds = [...draft.seeds.filter(({ peer }) => !added.some((seed) => seed.peer === peer)), ...added]
   const { least: minPercent, most: maxPercent } = RULE_BOUNDS.strangersPercent

@@ -6,7 +6,7 @@ import type { Invocation } from '../../command/command.ts'
 import { shellWord } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
 
-/** "Keeper" is the former word for a maintainer. Existing key files and `--json` output still use it. */
+/** Key files and `--json` output call a maintainer a "keeper". */
 export const KEY_FILE = 'swarm-keeper.key'
 
 export async function maintainerKey({ args, output }: Invocation<object>): Promise<void> {

@@ -16,7 +16,8 @@ const PEER = '12D3KooWQsAeUPMH3eWETFmEFT3i8iy5rqXdMGMvAEJXHE9pgaZS'
 async function maintainers(t: ExecutionContext, ...names: string[]) {
   const { dir, env } = makePlace(t)
   const placeOf = (name: string): string => join(dir, name)
-  const run = async (name: string, ...args: string[]) => await swarm(['keeper', ...args], { cwd: placeOf(name), env })
+  const run = async (name: string, ...args: string[]) =>
+    await swarm(['maintainer', ...args], { cwd: placeOf(name), env })
   const json = async (name: string, ...args: string[]): Promise<Record<string, unknown>> => {
     const { stdout, stderr, code } = await run(name, ...args, '--json')
     t.is(code, 0, stderr)
@@ -51,7 +52,7 @@ test('maintainers in three places begin a network, replace a lost key and exclud
   const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'clara', 'dora')
   const [anna = '', ben = '', clara = '', dora = ''] = keys
   const seed = `/ip4/203.0.113.7/tcp/4101/p2p/${PEER}`
-  const all = ['--maintainer', anna, '--maintainer', ben, '--keeper', clara]
+  const all = ['--maintainer', anna, '--maintainer', ben, '--maintainer', clara]
   t.like(await json('anna', 'new', 'ours', ...all, '--seed', seed), { version: 1, threshold: 2, isFinished: false })
   // Both sign copies of their own, at the same time.
   send('ours-1.network', 'anna', 'ben')
@@ -83,7 +84,7 @@ test('maintainers in three places begin a network, replace a lost key and exclud
 test('one maintainer alone can do nothing, and an expired file still leads on', async (t) => {
   const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'mallory')
   const [anna = '', ben = '', mallory = ''] = keys
-  await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--keeper', key]), '--term', '1d')
+  await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--maintainer', key]), '--term', '1d')
   await run('anna', 'sign', 'ours-1.network')
   send('ours-1.network', 'anna', 'ben')
   await run('ben', 'sign', 'ours-1.network')
@@ -92,8 +93,8 @@ test('one maintainer alone can do nothing, and an expired file still leads on', 
 
   send('ours-1.network', 'ben', 'mallory')
   const own = await Promise.all(['x', 'y'].map(async (name) => String((await json('mallory', 'key', name))['keeper'])))
-  const added = own.flatMap((key) => ['--keeper', key])
-  const taken = ['--without-keeper', anna, '--without-keeper', ben, ...added]
+  const added = own.flatMap((key) => ['--maintainer', key])
+  const taken = ['--without-maintainer', anna, '--without-maintainer', ben, ...added]
   await json('mallory', 'draft', 'ours-1.network', ...taken)
   await run('mallory', 'sign', 'ours-2.network')
   for (const key of ['x', 'y']) await run('mallory', 'sign', 'ours-2.network', '--key', key)
@@ -102,7 +103,7 @@ test('one maintainer alone can do nothing, and an expired file still leads on', 
   t.regex(published.stderr, /not finished.* 1 so far, and 2 of the 3 maintainers of version 1/)
   t.not(node.take([readNetworkFile(fileOf('mallory', 'ours-2.network'))]), undefined)
 
-  await json('anna', 'draft', fileOf('ben', 'ours-1.network'), '--without-keeper', mallory, ...added.slice(0, 2))
+  await json('anna', 'draft', fileOf('ben', 'ours-1.network'), '--without-maintainer', mallory, ...added.slice(0, 2))
   await run('anna', 'sign', 'ours-2.network')
   send('ours-2.network', 'anna', 'ben')
   await run('ben', 'sign', 'ours-2.network')
@@ -112,7 +113,7 @@ test('one maintainer alone can do nothing, and an expired file still leads on', 
 
 test('who leased a GPU twice is excluded for a year, with the proof that nodes have', async (t) => {
   const { dir, run, json, send, keys, fileOf } = await maintainers(t, 'anna', 'ben', 'clara')
-  await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--keeper', key]))
+  await json('anna', 'new', 'ours', ...keys.flatMap((key) => ['--maintainer', key]))
   const sign = async (file: string): Promise<void> => {
     await run('anna', 'sign', file)
     send(file, 'anna', 'ben')
@@ -157,7 +158,7 @@ test('who leased a GPU twice is excluded for a year, with the proof that nodes h
 
 test('wrong use is explained, and no file with signatures is lost by it', async (t) => {
   const { run, json, send, keys } = await maintainers(t, 'anna', 'ben', 'clara', 'stranger')
-  const all = keys.slice(0, 3).flatMap((key) => ['--keeper', key])
+  const all = keys.slice(0, 3).flatMap((key) => ['--maintainer', key])
   await json('anna', 'new', 'ours', ...all)
   await json('anna', 'new', 'ours', ...all, '--strangers', '5', '--output', 'other')
   send('ours-1.network', 'anna', 'stranger')
@@ -167,7 +168,7 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
     ['anna', ['new', 'ours', ...all, '--strangers', '50'], /--strangers.*from 1 to 20/],
     ['anna', ['new', 'ours', ...all, '--threshold', '1'], /more than half have to sign/],
     ['anna', ['new', 'ours', ...all, '--seed', '203.0.113.7:4101'], /is not the address of a node/],
-    ['anna', ['new', 'ours', '--keeper', 'anna'], /'anna' is not a key/],
+    ['anna', ['new', 'ours', '--maintainer', 'anna'], /'anna' is not a key/],
     ['anna', ['draft', 'ours-1.network'], /version 1 is not finished/],
     ['anna', ['combine', 'ours-1.network', 'other'], /different files/],
     ['anna', ['check', 'swarm-keeper.key'], /is not a valid network file/],

@@ -70,10 +70,9 @@ export async function addSettings(command: Command): Promise<void> {
   // --notify is repeatable for a job, so users repeat it here too.
   const appendValue = (value: string, previous?: string): string =>
     previous === undefined ? value : `${previous},${value}`
-  for (const { key, flags, hiddenFlags, description, heading } of configOptions()) {
+  for (const { key, flags, description, heading } of configOptions()) {
     if (key === 'dataDir' || key === 'apiSocket') continue
     const option = new Option(flags, description).helpGroup(heading)
     command.addOption(key === 'notify' ? option.argParser(appendValue) : option)
-    if (hiddenFlags !== undefined) command.addOption(new Option(hiddenFlags).helpGroup(heading).hideHelp())
   }
 }

@@ -1,14 +1,13 @@
 /** `swarm pipeline` and its subcommands. */
 import { Argument, type Command } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
-import { formerly } from '../../command/help.ts'
 
 const PIPELINE = new Argument('<pipeline>', 'name of a pipeline')
 
 export function addPipelineCommands(program: Command): void {
   const loadManage = () => import('./manage.ts')
   const add = subcommandAdder(
-    formerly('steps', subcommandAdder(program)('pipeline', 'manage pipelines started with `swarm run steps.yaml`'))
+    subcommandAdder(program)('pipeline', 'manage pipelines started with `swarm run steps.yaml`')
   )
   add('list', 'list pipelines, newest first').runs(loadManage, 'listSteps').alias('ls')
   add('show', 'show the progress of a pipeline').runs(loadManage, 'showSteps').addArgument(PIPELINE)

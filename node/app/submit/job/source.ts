@@ -2,7 +2,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
-import { NUMERIC_ARGUMENT } from '../../../jobs/job-name.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
@@ -95,6 +94,9 @@ function scriptOperand([interpreter = '', ...args]: readonly string[]): string |
   }
   return undefined
 }
+
+/** An argument such as `600` or `1h`. */
+const NUMERIC_ARGUMENT = /^[\d.]+[smhd]?$/
 
 /** The default name of a job. Numeric arguments are ignored, so `sleep 600` is named `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
