@@ -253,7 +253,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
   },
   Jobs: {
     'GET /v1/jobs': [
-      "List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter " +
+      "List this requester's jobs, newest first: by default the last 1,000. Filter " +
         'with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the ' +
         "next page, pass the response's `next` as `?before=`. `group=true` lists each workload once instead of its " +
         'jobs, and `parent` lists the jobs of one',

@@ -41,18 +41,18 @@ test('a year of jobs is listed in pages, the newest first, together with those t
     hours(30).map((hour) => viewOf(hour))
   )
   const live = [viewOf(0, { phase: 'running' }), viewOf(4.5, { job: 'j-alive', phase: 'waiting' })]
-  const first = await listJobs(live, history, { limit: 6 }, NOW)
+  const first = await listJobs(live, history, { limit: 6 })
   t.deepEqual(idsIn(first), [idOf(0), idOf(1), idOf(2), idOf(3), idOf(4), 'j-alive'])
-  const second = await listJobs(live, history, { limit: 6, before: first.next }, NOW)
+  const second = await listJobs(live, history, { limit: 6, before: first.next })
   t.deepEqual(idsIn(second), [5, 6, 7, 8, 9, 10].map(idOf))
-  const last = await listJobs(live, history, { limit: 100, before: second.next }, NOW)
+  const last = await listJobs(live, history, { limit: 100, before: second.next })
   t.is(last.jobs.length, 20)
   t.is(last.next, undefined)
 })
 
 test('what the state says of a job counts more than its entry, and it is listed once', async (t) => {
   const history = await historyOf(t, [viewOf(1, { name: 'old' })])
-  const { jobs } = await listJobs([viewOf(1, { name: 'new' })], history, {}, NOW)
+  const { jobs } = await listJobs([viewOf(1, { name: 'new' })], history, {})
   t.deepEqual(
     jobs.map(({ name }) => name),
     ['new']
@@ -69,7 +69,7 @@ test('jobs are found by state, age, name, text of the command and the beginning 
     viewOf(70, { outcome: { ...outcome, cause: 'stopped' } }),
     viewOf(80, { job: 'j-abcd000000000000' })
   ])
-  const find = async (query: object) => idsIn(await listJobs([], history, query, NOW))
+  const find = async (query: object) => idsIn(await listJobs([], history, query))
   t.deepEqual(await find({ states: ['failed'] }), [idOf(50), idOf(60)])
   t.deepEqual(await find({ states: ['out-of-memory', 'stopped'] }), [idOf(60), idOf(70)])
   t.deepEqual(await find({ states: ['active'] }), [])
@@ -81,14 +81,14 @@ test('jobs are found by state, age, name, text of the command and the beginning 
   await t.throwsAsync(find({ before: 'j-unknown' }), { code: 'ERR_JOB_UNKNOWN' })
 })
 
-test('without a limit, a list has everything that release 0.1.0 would have listed, and at least 1,000 jobs', async (t) => {
+test('without a limit, a list has the newest 1,000 jobs', async (t) => {
   const manyToday = Array.from({ length: 1200 }, (_, at) => viewOf(1 + at / 1000, { job: idOf(10_000 + at) }))
   const busy = await historyOf(t, [...manyToday, ...[200, 300].map((hour) => viewOf(hour))])
-  const today = await listJobs([], busy, {}, NOW)
-  t.is(today.jobs.length, 1200)
+  const today = await listJobs([], busy, {})
+  t.is(today.jobs.length, 1000)
   t.is(today.next, today.jobs.at(-1)?.job)
   const quiet = await historyOf(t, [viewOf(3000)])
-  t.deepEqual(idsIn(await listJobs([], quiet, {}, NOW)), [idOf(3000)])
+  t.deepEqual(idsIn(await listJobs([], quiet, {})), [idOf(3000)])
 })
 
 test('a search through everything is done in slices, between which other work runs', async (t) => {
@@ -105,7 +105,7 @@ test('a search through everything is done in slices, between which other work ru
     timer = setImmediate(count)
   }
   let timer = setImmediate(count)
-  t.deepEqual((await listJobs([], history, { text: 'nothing has this' }, NOW)).jobs, [])
+  t.deepEqual((await listJobs([], history, { text: 'nothing has this' })).jobs, [])
   clearImmediate(timer)
   t.true(ticks >= 5, `${ticks} ticks`)
 })
@@ -125,9 +125,9 @@ test('the oldest logs make room, and jobs go when their term is over', async (t)
   await history.trimLogs(2000, remove)
   await history.trimLogs(2000, remove)
   t.deepEqual(removed, [idOf(4)])
-  t.is((await listJobs([], history, {}, NOW)).jobs.length, 4, 'their jobs are still known')
+  t.is((await listJobs([], history, {})).jobs.length, 4, 'their jobs are still known')
   await history.forgetBefore(NOW - 2.5 * 3_600_000, remove)
-  t.deepEqual(idsIn(await listJobs([], history, {}, NOW)), [idOf(1), idOf(2)])
+  t.deepEqual(idsIn(await listJobs([], history, {})), [idOf(1), idOf(2)])
   t.false(await history.has(idOf(4)))
 })
 
@@ -140,10 +140,10 @@ test('plans that never ran can be left out, also those in the history of an olde
     viewOf(4, ended('no-provider', '')),
     viewOf(5, { ...ended('stopped', 'the plan was declined'), logParts: [{ offset: 0, members: [] }] })
   ])
-  t.deepEqual(idsIn(await listJobs([], history, { plans: false, limit: 2 }, NOW)), [idOf(4), idOf(5)])
-  t.is((await listJobs([], history, {}, NOW)).jobs.length, 5)
+  t.deepEqual(idsIn(await listJobs([], history, { plans: false, limit: 2 })), [idOf(4), idOf(5)])
+  t.is((await listJobs([], history, {})).jobs.length, 5)
   for (const state of ['failed', 'no-provider'])
-    t.deepEqual(idsIn(await listJobs([], history, { states: [state] }, NOW)), [idOf(4)], 'a dry run never fails')
+    t.deepEqual(idsIn(await listJobs([], history, { states: [state] })), [idOf(4)], 'a dry run never fails')
 })
 
 test('the index of workloads follows what is stored, replaced and forgotten', async (t) => {
@@ -156,6 +156,6 @@ test('the index of workloads follows what is stored, replaced and forgotten', as
   await Promise.all([history.index(), put(3, 100)])
   await put(2, 1000)
   await history.forgetBefore(NOW - 5 * 3_600_000, async () => {})
-  t.deepEqual(idsIn(await listJobs([], history, { parent: 'render' }, NOW)), [idOf(2), idOf(3)])
-  t.like(await listJobs([], history, { totals: true }, NOW), { totals: [{ cost: [{ spentMicro: 1100 }] }] })
+  t.deepEqual(idsIn(await listJobs([], history, { parent: 'render' })), [idOf(2), idOf(3)])
+  t.like(await listJobs([], history, { totals: true }), { totals: [{ cost: [{ spentMicro: 1100 }] }] })
 })

@@ -6,10 +6,8 @@ import { type Parent, parentOfOrigin } from '../parent.ts'
 import { groupKey, type ParentTotal } from './parent-index.ts'
 import { matchesQuery, newestFirst, type Position } from './query.ts'
 
-/** The page size if the query has no limit. Jobs within `ALWAYS_LISTED_MS` are always included, even beyond this. */
+/** The page size if the query has no limit. */
 const DEFAULT_LIMIT = 1000
-/** Release 0.1.0 kept jobs for this long, and always listed all of them. */
-const ALWAYS_LISTED_MS = 7 * 86_400_000
 
 /** Extra filters for the job list that is grouped by workload, beyond those of the API. */
 export interface HistoryQuery extends JobQuery {
@@ -26,23 +24,16 @@ export interface HistoryPage extends JobPage {
 }
 
 /** @param live the jobs in the protocol's state, which are more up to date than their history entries */
-export async function listJobs(
-  live: readonly JobView[],
-  history: History,
-  query: HistoryQuery,
-  wallMs: number
-): Promise<HistoryPage> {
+export async function listJobs(live: readonly JobView[], history: History, query: HistoryQuery): Promise<HistoryPage> {
   if (query.totals === true) {
     const index = await history.index()
     return { jobs: [], totals: index.totals(await withParents(live, history)) }
   }
   const before = query.before === undefined ? startOf(query) : await positionOf(query.before, live, history)
-  const isWanted = (count: number, { submittedAt }: JobView): boolean =>
-    query.limit === undefined ? count < DEFAULT_LIMIT || submittedAt >= wallMs - ALWAYS_LISTED_MS : count < query.limit
   const jobs: ListedJob[] = []
   for await (const view of mergeJobs(live, history, query, before)) {
     const last = jobs.at(-1)
-    if (last !== undefined && !isWanted(jobs.length, view)) return { jobs, next: last.job }
+    if (last !== undefined && jobs.length >= (query.limit ?? DEFAULT_LIMIT)) return { jobs, next: last.job }
     jobs.push(view)
   }
   return { jobs }

@@ -43,7 +43,7 @@ function nodeOf(live: ListedJob[] = [], read: string[] = []): GroupedListParts['
       return { view: JOBS.find((one) => one.job === id) }
     }
   }
-  return { listJobs: async (query: HistoryQuery) => await listJobs(live, history as unknown as History, query, 0) }
+  return { listJobs: async (query: HistoryQuery) => await listJobs(live, history as unknown as History, query) }
 }
 
 const damage = new DamageList()

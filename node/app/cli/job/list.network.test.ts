@@ -128,12 +128,12 @@ for (const [title, { kind, submit, file, shown, remove, replaces }] of Object.en
     const parentsIn = ({ jobs }: JobPage): unknown[] => jobs.map(({ parent }) => parent)
     t.deepEqual(parentsIn(JSON.parse(await swarm('ps --json')) as JobPage), parents)
 
-    // Later only the history knows these jobs, as it does those of 0.5.0.
+    // Later only the history knows these jobs.
     await stop()
     await (await startNode()).stop()
     const store = await openStore({ dir: join(network.dir, 'ben') })
     t.teardown(async () => await store.close())
-    t.deepEqual(parentsIn(await listJobs([], new History(store.history), {}, Date.now())), parents)
+    t.deepEqual(parentsIn(await listJobs([], new History(store.history), {})), parents)
   })
 
 test.serial('a job is named after its program and has no parent, and a map keeps its earlier name', async (t) => {
@@ -181,26 +181,4 @@ test.serial('a job that waits for a map outlasts its workers and a restart', asy
   t.like(await node.findJob(job), { phase: 'waiting', waitsFor: [{ name: 'm' }] })
   await swarm('map stop m')
   t.regex(await swarm(`job wait ${job}`, 2), /the map m did not finish all its pieces/)
-})
-
-test.serial('the name that 0.5.0 gave a job finds it, unless the user chose that name for another', async (t) => {
-  const { startNode, swarm } = await setUp(t)
-  const { node } = await startNode()
-  const run = async (line: string) => (await swarm(`run --detach --wait 1h --ray none ${line}`)).trim()
-  const means = async (job: string): Promise<void> => {
-    t.is(await node.findNamed('600'), job)
-    t.true((await swarm('job show --json 600')).includes(job))
-  }
-  await means(await run('-- sleep 600'))
-  await means(await run('--name 600 -- sleep 600'))
-  const latest = await run('-- sleep 600')
-  await run('-- sleep 6000')
-  await run('--name other -- sleep 600')
-  await means(latest)
-  const chosen = await run('--name 600 -- true')
-  await run('-- sleep 600')
-  await means(chosen)
-  const both = [await run('-- sleep 7'), await run('-- sleep 7')]
-  await swarm('cancel --all 7')
-  for (const job of both) t.is((await node.wait(job)).outcome?.cause, 'stopped')
 })

@@ -279,8 +279,7 @@ export class RequesterSide {
   }
 
   async listJobs(query: Job.JobQuery = {}): Promise<Job.JobPage> {
-    const { history, clock } = this.parts
-    return await listJobs(this.jobs(), history, query, clock.wallMs())
+    return await listJobs(this.jobs(), this.parts.history, query)
   }
 
   /** Finds a job in the state, or else in the history. */
