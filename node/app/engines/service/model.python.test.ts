@@ -58,6 +58,8 @@ test('a model for several providers has a process on each, which knows its part,
 test('vLLM gets the flags of its part, which the user’s own flags replace', async (t) => {
   const env = {
     ...process.env,
+    PYTHONPATH: join(import.meta.dirname, '../../../python'),
+    PYTHONDONTWRITEBYTECODE: '1',
     SWARM_NODE_RANK: '1',
     SWARM_NUM_NODES: '2',
     SWARM_NODE_IPS: '100.64.0.1,100.64.0.2',
@@ -72,7 +74,7 @@ test('vLLM gets the flags of its part, which the user’s own flags replace', as
   )
   t.is(
     stdout,
-    '100.64.0.2 serve model --nnodes 2 --node-rank 1 --pipeline-parallel-size 2 --master-addr 100.64.0.1 --master-port 20050 --pipeline-parallel-size 1 --headless'
+    '100.64.0.2 serve model --nnodes 2 --node-rank 1 --pipeline-parallel-size 2 --master-addr 100.64.0.1 --master-port 20050 --worker-extension-cls vllm_watchdog.Extension --pipeline-parallel-size 1 --headless'
   )
   t.is(exitCode, 1, 'a part that ends has failed')
 })

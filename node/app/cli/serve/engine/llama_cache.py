@@ -23,7 +23,7 @@ class Source(Protocol):
 
 
 class LocalFiles:
-    """The whole model on this provider, which may be too old to have `_swarm_weights`."""
+    """The whole model on this provider."""
 
     def __init__(self) -> None:
         self.folder = Path(os.environ["SWARM_DATA"], "model")

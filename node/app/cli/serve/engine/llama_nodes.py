@@ -14,9 +14,9 @@ import sys
 import time
 from pathlib import Path
 
+import _swarm_watchdog as watchdog
 from gguf_adapter import adapter_for
 from gguf_header import Header
-from hang_detection import watchdog
 from llama_build import Build
 from llama_cache import LocalFiles, Source, model_files, seed_cache
 
@@ -58,8 +58,7 @@ def start_worker(build: Build, gpus: list[str]) -> subprocess.Popen[bytes]:
         command.append("--cache")
     # It prints a line for each connection, of which there are hundreds.
     worker = subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL)
-    if watchdog:
-        watchdog.watch_server(worker.pid)
+    watchdog.watch_server(worker.pid)
     return worker
 
 
@@ -124,7 +123,7 @@ def model_flags(name: str) -> list[str]:
 
 def main() -> None:
     name, *user_flags = sys.argv[1:]
-    if watchdog and ADDRESSES[1:]:
+    if ADDRESSES[1:]:
         watchdog.watch_program()
     build = Build()
     leased = int(os.environ.get("MODEL_GPUS", 0))

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 
-from hang_detection import watchdog
+import _swarm_watchdog as watchdog
 
 rank, nodes = os.environ["SWARM_NODE_RANK"], os.environ["SWARM_NUM_NODES"]
 place = ["--nnodes", nodes, "--node-rank", rank, "--pipeline-parallel-size", nodes]
@@ -15,11 +15,10 @@ place += ["--master-addr", os.environ["MASTER_ADDR"], "--master-port", os.enviro
 # Otherwise vLLM looks for the address with which this machine reaches the internet.
 os.environ.setdefault("VLLM_HOST_IP", os.environ["SWARM_NODE_IPS"].split(",")[int(rank)])
 
-if watchdog:
-    watchdog.watch_program()
-    place += ["--worker-extension-cls", "vllm_watchdog.Extension"]
-    # The command `vllm` does not import from the working directory.
-    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [os.environ.get("PYTHONPATH"), sys.path[0]]))
+watchdog.watch_program()
+place += ["--worker-extension-cls", "vllm_watchdog.Extension"]
+# The command `vllm` does not import from the working directory.
+os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [os.environ.get("PYTHONPATH"), sys.path[0]]))
 
 command = sys.argv[1:]
 model = command.index("serve") + 2

@@ -29,7 +29,6 @@ def is_needed(name: str, own: range, layers: int, at_ends: bool, is_tied: bool) 
 
 def write_stage(directory: Path, own: range, layers: int, at_ends: bool) -> None:
     """Writes a model directory that has only this stage's tensors."""
-    # Older providers lack this module, and never join a split.
     from _swarm_weights import Weights, tensors
 
     weights = Weights("model")
