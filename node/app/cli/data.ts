@@ -30,12 +30,6 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
   // `only` is the dataset's rule: the providers that may receive it. `widerJobs` lists running jobs that already use
   // the dataset and allow more providers than the rule does.
   const dataset = await responseJson(client.data.$post({ json: { name, path: resolve(path), only } }))
-  // A node started before an upgrade ignores the `only` field.
-  if (only !== undefined && only.toLowerCase() !== ANYONE && dataset.only === undefined)
-    throw new UsageError(
-      `${name} has no rule, because the running node is too old`,
-      'restart the node, and repeat this command'
-    )
   for (const { job, name: jobName, isStopped } of dataset.widerJobs ?? [])
     output.err.line(
       isStopped

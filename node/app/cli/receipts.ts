@@ -96,8 +96,7 @@ async function* receiptPages(
   for (let after: string | undefined; ; ) {
     const response = client.receipts.$get({ query: after === undefined ? baseQuery : { ...baseQuery, after } })
     const { receipts, next } = await responseJson(response)
-    // Sort here too, because nodes of version 0.1.0 return all receipts, newest first.
-    yield receipts.toSorted((a, b) => a.endedAt - b.endedAt)
+    yield receipts
     if (next === undefined) return
     after = next
   }

@@ -1,7 +1,5 @@
 /** Every command that starts jobs asks or warns before strangers can get private things, and passes on `only` and `forget`. */
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
 import { join } from 'node:path'
 import test from 'ava'
 import { apiClient } from '../http/client.ts'
@@ -130,17 +128,6 @@ test('there is a warning only if something private can reach a stranger', async 
   node.people.only = ''
   node.people.setOwn(stranger.peer, true)
   t.is(await check({}), '')
-})
-
-test('a node that would ignore only or forget gets no such job', async (t) => {
-  const socket = socketPath(makePlace(t).dataDir)
-  const old = createServer((_, response) => response.writeHead(404).end('{"code":"ERR_NO_ROUTE","message":""}'))
-  await once(old.listen(socket), 'listening')
-  t.teardown(() => old.close())
-  const check = (job: Outgoing['job']): Promise<unknown> => findExposure(apiClient(socket), [{ job, variables: ['A'] }])
-  t.is(await check({}), undefined)
-  for (const job of [{ only: 'mine' }, { needs: { forget: true } }])
-    await t.throwsAsync(check(job), { message: /too old/ })
 })
 
 test('joining the open network asks who may run jobs, or says it', async (t) => {

@@ -1,7 +1,6 @@
 /** Sends this shell's AWS settings to the node, which may have been started long ago or by another user. */
 import { isBucketUrl } from '../../files/buckets/address.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
-import { UsageError } from '../command/errors.ts'
 
 /** @param locations paths and URLs; only bucket URLs are used */
 export async function giveBucketLogin(
@@ -13,12 +12,5 @@ export async function giveBucketLogin(
   if (urls.length === 0) return
   const { readAwsSettings } = await import('../../files/buckets/aws-settings.ts')
   const json = { urls, ...(await readAwsSettings(env)) }
-  await responseJson(client.data.buckets.login.$put({ json })).catch((cause: unknown) => {
-    if ((cause as { status?: number }).status !== 404) throw cause
-    throw new UsageError(
-      'the running node is too old for buckets',
-      'restart it with `swarm stop && swarm start --detach`',
-      { cause }
-    )
-  })
+  await responseJson(client.data.buckets.login.$put({ json }))
 }

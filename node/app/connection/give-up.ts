@@ -7,7 +7,7 @@ import type { Sink } from '../terminal/output.ts'
 /** The node waits three seconds for other machines. */
 const QUEUE_TIMEOUT_MS = 5000
 
-/** Only advice, so it is empty if the node is too old or too slow to list the queue. */
+/** Only advice, so it is empty if the node does not list the queue in time. */
 export async function fetchGiveUpWarnings(
   client: ApiClient,
   jobs: ReadonlyArray<Pick<JobView, 'job' | 'waiting'>>,

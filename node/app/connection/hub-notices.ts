@@ -72,7 +72,7 @@ async function sendHubToken(
   const token = personalToken(env)
   if (token === undefined) return
   const hub = data.find((set) => set.hub !== undefined)?.hub
-  // An older node lacks this route, and reports a gated model itself.
+  // If this fails, so does the submission, with the reason.
   await client.data['hub-token'].$put({ json: { token, ...(hub === undefined ? {} : { hub }) } }).catch(() => {})
 }
 
@@ -108,7 +108,7 @@ const DIGEST_CHARS = 19
 
 /**
  * Prints the image that the job uses.
- * @param image undefined if the node is older than this CLI
+ * @param image undefined if the job has none
  * @param ray the Ray version that the user declared for the image
  */
 export function printImage(err: Sink, image: SubmittedImage | undefined, ray: string): void {

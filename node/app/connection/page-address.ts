@@ -5,9 +5,9 @@ import type { Sink } from '../terminal/output.ts'
 /**
  * Prefers `page`, the URL on the job's own subdomain of localhost, so that it shares no cookies with other local sites.
  */
-export function forBrowser({ url, page }: Pick<PageAddress, 'url'> & Partial<PageAddress>): string {
-  // Safari does not resolve subdomains of localhost, and 0.2.0 nodes do not return one.
-  return process.platform === 'darwin' ? url : (page ?? url)
+export function forBrowser({ url, page }: Pick<PageAddress, 'url' | 'page'>): string {
+  // Safari does not resolve subdomains of localhost.
+  return process.platform === 'darwin' ? url : page
 }
 
 /** A terminal gets the browser URL. A pipe gets the plain one, since few programs resolve subdomains of localhost. */

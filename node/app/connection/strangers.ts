@@ -2,15 +2,13 @@
  * Prompts or warns before variables and data can reach strangers: providers that are neither the user's nor a friend's.
  * Every command that starts jobs calls this before submitting.
  */
-import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import type { IncludingJob } from '../../files/archive/include/included.ts'
 import { ANYONE, othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
-import { responseJson, type ApiClient, NodeAnswerError } from '../http/client.ts'
-import { VERSION_HEADER } from '../http/version.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
-import { backgroundError, CliError, internalError } from '../command/errors.ts'
+import { backgroundError, CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { capitalised, plain } from '../format/text.ts'
 import { askAudience } from '../terminal/audience-question.ts'
@@ -27,7 +25,6 @@ export interface Outgoing {
     only?: string | undefined
     image?: string | undefined
     repository?: Repository | undefined
-    strict?: boolean | undefined
     needs?: { forget?: boolean | undefined }
     data?: Array<JobContents['data'][number] & { convertedFrom?: string | undefined }> | undefined
   }
@@ -40,38 +37,12 @@ export interface Outgoing {
 /**
  * Returns a sentence that describes what strangers may receive. Undefined if nothing is exposed, or if the user has
  * already set `only`.
- * @throws CliError if the node would ignore `only`, `forget`, `strict` or `convertedFrom`
  */
 export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
-  if (outgoing.some(({ job }) => job.strict === true) && (await isOldNode(client))) throw nodeTooOldError('--strict')
-  const isConverted = outgoing.some(({ job }) => job.data?.some(({ convertedFrom }) => convertedFrom !== undefined))
-  if (isConverted && (await isOldNode(client))) throw nodeTooOldError('converted examples')
   const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
   const callerOnly = process.env['SWARM_ONLY'] || undefined
-  try {
-    const { warning } = await responseJson(client.privacy.check.$post({ json: { jobs, callerOnly } }))
-    return warning && plain(warning)
-  } catch (cause) {
-    if (!(cause instanceof NodeAnswerError) || cause.code !== 'ERR_NO_ROUTE') throw cause
-    // Nodes up to 0.3.0 silently drop unknown fields.
-    if (outgoing.every(({ job }) => (job.only ?? callerOnly ?? ANYONE) === ANYONE && job.needs?.forget !== true))
-      return undefined
-    throw nodeTooOldError('--only and --forget', cause)
-  }
-}
-
-/** Nodes up to 0.5.0 drop the fields `strict` and `convertedFrom`. */
-async function isOldNode(client: ApiClient): Promise<boolean> {
-  const status = await client.status.$get()
-  await status.arrayBuffer()
-  return /^(0\.[0-5]\.|$)/.test(status.headers.get(VERSION_HEADER) ?? '')
-}
-
-function nodeTooOldError(flags: string, cause?: Error): CliError {
-  const problem = `the running node is too old for ${flags}, so nothing was sent`
-  return internalError('ERR_OLD_NODE', problem, `restart it with this version: ${SUGGESTED_COMMANDS.swarm} update`, {
-    cause
-  })
+  const { warning } = await responseJson(client.privacy.check.$post({ json: { jobs, callerOnly } }))
+  return warning && plain(warning)
 }
 
 function contentsOf({ job, variables, map }: Outgoing): JobContents {

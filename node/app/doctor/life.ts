@@ -15,7 +15,7 @@ import { holderOf } from '../../core/store/holder.ts'
 import { defineCheck, fail, pass, type Finding, warn } from './check.ts'
 import { sandboxAudience } from '../../core/offering/sandbox.ts'
 
-/** Nodes rotate their logs below this size. In version 0.1.0, logs grew without limit. */
+/** Nodes rotate their logs below this size. */
 const MAX_LOG_BYTES = 64 * 2 ** 20
 
 /** The fix for a data directory that was copied from another machine. */

@@ -6,7 +6,7 @@ interface Related {
   attestedImage?: string | undefined
 }
 
-/** `mine`, `friend`, `member` or `stranger`. Empty for jobs of older versions. */
+/** `mine`, `friend`, `member` or `stranger`. Empty if a stored job has not recorded it. */
 export function relationWord({ relation = '', isNetworkMember }: Related): string {
   return relation === 'stranger' && isNetworkMember === true ? 'member' : relation
 }

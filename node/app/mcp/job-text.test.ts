@@ -18,7 +18,7 @@ test('an agent learns whose files are lost, and the whole reason', async (t) => 
   t.true((await fileListText(client, 'j-1')).includes(reason))
 })
 
-test('an agent is told what the node owes, and the sum of the receipts only by an older node', async (t) => {
+test('an agent is told what the node owes, and the sum of the receipts only if no cost was recorded', async (t) => {
   const reply = (body: object) => async () => Response.json(body)
   const outcome = { cause: 'succeeded', exitCode: 0, peer: '', detail: '' }
   const textOf = async (more: object): Promise<string> => {

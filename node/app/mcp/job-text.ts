@@ -145,7 +145,7 @@ async function missingResultLines(client: ApiClient, view: JobView): Promise<str
 async function finalCost(client: ApiClient, view: JobView): Promise<string> {
   if (view.cost !== undefined) return costText(view)
   if (view.isPriceCeiling !== undefined) return 'nothing'
-  // Releases up to 0.5.0 kept only the receipts.
+  // A job that was stored without its cost has only its receipts.
   const { receipts } = await responseJson(client.receipts.$get({ query: { job: view.job } }))
   return totalCost(receipts)
 }

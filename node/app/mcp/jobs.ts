@@ -11,7 +11,6 @@ import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
-import { postJob } from '../connection/post-job.ts'
 import { describeJob } from '../submit/describe.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
 import type { Submission } from '../submit/job/submission.ts'
@@ -117,7 +116,7 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
       needs: { ...baseSubmission.needs, ...limit }
     }
     const print = (text: string): void => invocation.output.err.line(text)
-    const send = async () => await postJob(client, submission)
+    const send = async () => await responseJson(client.jobs.$post({ json: submission }))
     const onRefused = await excludeFromUploads(baseSubmission.output, folder, folder)
     const { job: name, archive } = await withHubNotices(client, submission, print, send).catch(onRefused)
     return { name, archive }

@@ -45,8 +45,7 @@ export async function serve(session: Session, input: z.output<typeof ServeShape>
   if (existing !== undefined && existing.state !== 'resting' && existing.state !== 'failed')
     return `a service named ${request.name} already exists:\n${await serviceText(client, request.name)}`
   await waitForProviders(client, place, output.err)
-  // `findExposure` builds the warning that strangers may see a job. A model needs none, but the call also ensures that
-  // an old node does not ignore `forget`.
+  // A model needs no warning about strangers, but the call also compares the job's rule with SWARM_ONLY.
   await findExposure(client, [{ job: request.job, variables: [] }])
   const units = paidUnits(request.job.needs)
   const forMs = minutes * 60_000

@@ -97,7 +97,7 @@ export class Handover implements AsyncDisposable {
     return result
   }
 
-  /** Undefined if there is none, or if the node is of an older release. */
+  /** Undefined if there is none, or if the search fails. */
   async #findWillingHost(): Promise<string | undefined> {
     const request = this.client.deputy.hosts.$get({ query: { waitMs: String(OFFER_WAIT_MS) } })
     const { hosts = [] } = (await responseJson(request).catch(() => undefined)) ?? {}

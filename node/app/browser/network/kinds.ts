@@ -1,4 +1,5 @@
 /** Summarizes the availability and prices of each type of hardware on offer. */
+import { ANY_PROVIDER } from '../../schema/any-provider.ts'
 import { type Amount, formatAmount } from '../../../core/text/money.ts'
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { units } from '../../format/gpus.ts'
@@ -22,21 +23,7 @@ export interface HardwareKind {
 }
 
 /** A search that matches every provider. */
-export const ALL_PROVIDERS_QUERY = {
-  limit: 1000,
-  needs: {
-    nodes: 1,
-    cpus: 0,
-    memoryMib: 0,
-    region: '',
-    maxPriceMicroPerGpuHour: 0,
-    acceptClaimed: true,
-    durationMs: 0,
-    termMs: 1,
-    ray: '',
-    python: ''
-  }
-}
+export const ALL_PROVIDERS_QUERY = { limit: 1000, needs: ANY_PROVIDER }
 
 /** Groups providers by hardware type, sorted by free units in descending order. */
 export function kindsOf(providers: readonly ProviderListing[]): HardwareKind[] {

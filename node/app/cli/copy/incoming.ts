@@ -14,8 +14,8 @@ export type StartSending = (...position: string[]) => Promise<RemoteProgram>
 interface StreamHeader {
   /** The stream's total size. */
   bytes: number
-  /** A file in the job that lets a new sender resume the stream. Older versions of Swarm omit it. */
-  index?: string
+  /** A file in the job that lets a new sender resume the stream. */
+  index: string
 }
 
 export class ResumableDownload {
@@ -24,7 +24,7 @@ export class ResumableDownload {
   readonly notes: string[] = []
   #start: StartSending
   #program: RemoteProgram
-  #index: string | undefined
+  #index: string
   #bytesAfterHeader: Buffer
 
   private constructor(start: StartSending, program: RemoteProgram, head: StreamHeader, rest: Buffer) {
@@ -44,10 +44,10 @@ export class ResumableDownload {
   /**
    * Restarts the sender at an offset. That can take a while, so it retries if the connection is lost again meanwhile.
    */
-  async #resume(index: string, received: number): Promise<void> {
+  async #resume(received: number): Promise<void> {
     for (let tries = 1; ; tries++) {
       try {
-        this.#program = await this.#start(index, String(received))
+        this.#program = await this.#start(this.#index, String(received))
         const { head, rest } = await readHeader(this.#program)
         this.#index = head.index
         this.#bytesAfterHeader = rest
@@ -74,9 +74,9 @@ export class ResumableDownload {
         return
       } catch (error) {
         // If nothing has arrived since the last disconnect, another retry would fail the same way.
-        if (this.#index === undefined || !isCopyConnectionLost(error) || received === lastLossOffset) throw error
+        if (!isCopyConnectionLost(error) || received === lastLossOffset) throw error
         lastLossOffset = received
-        await this.#resume(this.#index, received)
+        await this.#resume(received)
       }
     }
   }

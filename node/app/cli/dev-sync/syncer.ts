@@ -234,10 +234,7 @@ export class Syncer {
     const admit = async (files: string[]): Promise<void> => {
       for (let offset = 0; offset < files.length; offset += ADMIT_BATCH_SIZE) {
         const [path = '', ...morePaths] = files.slice(offset, offset + ADMIT_BATCH_SIZE)
-        const { paths } = await responseJson(
-          this.#client.data.admit.$post({ json: { job: this.#session.job, path, morePaths } })
-        )
-        if (paths !== morePaths.length + 1) throw new Error('the local node runs an older version of Swarm; restart it')
+        await responseJson(this.#client.data.admit.$post({ json: { job: this.#session.job, path, morePaths } }))
       }
     }
     return { tree: this.#tree, baseline: this.#baseline, remote, admit, notify: (text) => this.#notify(text) }

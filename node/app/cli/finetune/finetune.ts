@@ -10,7 +10,6 @@ import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { findNode } from '../../connection/connect.ts'
-import { postJob } from '../../connection/post-job.ts'
 import { fetchModelMetadata } from '../../engines/service/model.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -122,7 +121,7 @@ async function withProgress<T>(
 }
 
 async function dryRun(client: ApiClient, request: Submission, signal: AbortSignal) {
-  const { job } = await postJob(client, request, signal)
+  const { job } = await responseJson(client.jobs.$post({ json: request }, { init: { signal } }))
   return await responseJson(
     client.jobs[':job'].wait.$get({ param: { job }, query: { until: 'ended' } }, { init: { signal } })
   )

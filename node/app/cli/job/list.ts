@@ -2,7 +2,7 @@
 import { commaList } from '../../../core/text/comma-list.ts'
 import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
-import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.ts'
+import { JOB_STATES, isDryRun } from '../../../jobs/history/query.ts'
 import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
@@ -64,8 +64,7 @@ export interface ListFlags {
 }
 
 /**
- * With `--json`, jobs are not grouped by workload. With no other flag, the output is the node's default response, as in
- * all earlier versions.
+ * With `--json`, jobs are not grouped by workload. With no other flag, the output is the node's default response.
  */
 export async function listJobs(invocation: Invocation<ListFlags>): Promise<void> {
   const { flags, args, output } = invocation
@@ -135,12 +134,7 @@ async function findWorkloads(
   deputy: DeputyWork | undefined
 ): Promise<WorkloadRow[]> {
   const query = { parent: parent.slice(0, 64), group: 'true', limit: '1' } as const
-  const { workloads } = (await responseJson(client.jobs.$get({ query }))) as GroupedPage
-  if (workloads === undefined)
-    throw new UsageError(
-      'the running node is too old to list the jobs of a workload',
-      'restart it with `swarm stop` and `swarm start`'
-    )
+  const { workloads = [] } = (await responseJson(client.jobs.$get({ query }))) as GroupedPage
   const others =
     deputy === undefined ? [] : await (await import('../places/job-rows.ts')).deputyWorkloads(deputy, parent)
   const all = [...workloads, ...(others ?? [])]
@@ -251,9 +245,7 @@ async function fetchPage(
   query: ListQuery,
   page: { limit?: string; before?: string } = {}
 ): Promise<GroupedPage> {
-  const found = (await responseJson(client.jobs.$get({ query: { ...page, ...searchOf(query) } }))) as GroupedPage
-  // Filter again here, because nodes of version 0.1.0 ignore the query and return all jobs.
-  return { ...found, jobs: found.jobs.filter((job) => matchesQuery(job, query)) }
+  return (await responseJson(client.jobs.$get({ query: { ...page, ...searchOf(query) } }))) as GroupedPage
 }
 
 /** Returns the jobs that have not ended, newest first. */

@@ -151,8 +151,6 @@ export async function openDashboard(invocation: Invocation<{ close?: true }>): P
     dim('the URL works in one browser on this machine until the job ends; run the command again for a new one')
   )
   output.err.line(dim("the providers' CPU and memory metrics appear 30 seconds after Ray starts"))
-  // A running node of 0.6.0 or older has no token.
-  if (!Object.hasOwn(address, 'token')) return
   output.err.line(dim('for `ray job submit` and other Ray commands on this machine:'))
   output.err.line(
     `  export RAY_API_SERVER_ADDRESS=${address.address} RAY_AUTH_MODE=token RAY_AUTH_TOKEN=${address.token}`

@@ -109,7 +109,6 @@ function candidateCells(
   nameOf: (peer: string) => string
 ): string[] {
   const { kind, address, port, rttMs, loss, mtu } = candidate
-  // Members of version 0.1.0 do not answer pings, although their tunnels work.
   const noRttText = isUsed ? 'not measured' : 'no answer'
   const host = address.includes(':') ? `[${address}]` : address
   return [

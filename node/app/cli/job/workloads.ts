@@ -14,12 +14,9 @@ export interface Workload {
   jobs: string[]
 }
 
-/**
- * Lists the workloads of all kinds. A list that cannot be fetched, for example from an older node, counts as empty. In
- * the API, pipelines are called `steps`.
- */
+/** Lists the workloads of all kinds. In the API, pipelines are called `steps`. */
 export async function listWorkloads(client: ApiClient): Promise<Workload[]> {
-  const lists = await Promise.allSettled([
+  const lists = await Promise.all([
     responseJson(client.services.$get()).then(({ services }) =>
       services.map((workload) => workloadOf('service', workload, workload.replicas))
     ),
@@ -33,7 +30,7 @@ export async function listWorkloads(client: ApiClient): Promise<Workload[]> {
       steps.map((workload) => workloadOf('pipeline', workload, workload.steps))
     )
   ])
-  return lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []))
+  return lists.flat()
 }
 
 function workloadOf(

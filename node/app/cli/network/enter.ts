@@ -159,7 +159,7 @@ function saveNetworkChoice(dataDir: string, { name, closed }: NetworkTarget, err
 /** @throws CliError if the node cannot restart in another network now */
 async function checkCanSwitch(client: ApiClient, status: NodeStatus, name: string, nodeFlags: string): Promise<void> {
   const { network, installed, provider, activeJobs } = status
-  const { settings } = await responseJson(client.settings.$get()).catch(() => ({ settings: [] }))
+  const { settings } = await responseJson(client.settings.$get())
   // The running node's flags and environment variables override config.json, even after it restarts itself.
   const override = settings.find(
     ({ key, source }) => key === 'network' && (source === 'flag' || source === 'environment')

@@ -46,7 +46,7 @@ test('without an answer everything stays as it was, and the questions come again
   t.like(load().sources, { allow: 'default', network: 'default' })
   t.is((await start(['2', undefined])).asked, 2)
   t.like(load().sources, { allow: 'file', network: 'default' })
-  t.deepEqual(load().config.allow, [], 'friends, also for older versions')
+  t.deepEqual(load().config.allow, [], 'friends')
 })
 
 test('only what is not known is asked', async (t) => {

@@ -51,8 +51,7 @@ export async function askBeforeStart(
   const isProvider = canOffer && config.offer && config.sandbox === 'full'
   const shouldAskAllow = isProvider && sources.allow === 'default'
   const allowChoice = shouldAskAllow ? await askWhoMayRunJobs(err, ask) : undefined
-  // Save "friends" as an empty list. It means the same, and also works in older versions of Swarm, which do not know
-  // keywords such as "friends".
+  // An empty list is the stored form of "friends".
   if (allowChoice !== undefined)
     patchConfigFile(configFileOf(config.dataDir), { allow: allowChoice === FRIENDS ? [] : [allowChoice] })
   if (shouldAskAllow && allowChoice === undefined) return false
@@ -95,10 +94,7 @@ export async function askIfAlone(invocation: Invocation<object>, node: NodeLocat
  */
 export async function askDefaultAudience(client: ApiClient, output: Output, mayAsk = true): Promise<void> {
   const { err } = output
-  const setting = await client.privacy.$get()
-  // Nodes up to 0.3.0 have no such setting.
-  if (!setting.ok) return err.line('your jobs may go to strangers; `swarm update` lets you restrict them with --only')
-  let { only } = await setting.json()
+  let { only } = await responseJson(client.privacy.$get())
   const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
   const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
   const chosen =

@@ -50,8 +50,7 @@ export async function showSetting({ args: [name = ''], flags, env, output }: Inv
 /** Overlays the running node's flags and environment variables, which apply for as long as it runs. */
 async function withRunningOverrides(rows: ConfigRow[], socket: string): Promise<ConfigRow[]> {
   if (!(await isAlive(socket))) return rows
-  // Nodes of version 0.2.0 do not have this endpoint.
-  const running = await responseJson(apiClient(socket).settings.$get()).catch(() => ({ settings: [] }))
+  const running = await responseJson(apiClient(socket).settings.$get())
   const runningRows = new Map(running.settings.map((row) => [row.key, row]))
   return rows.map((row) => {
     const runningRow = runningRows.get(row.key)

@@ -46,7 +46,7 @@ async function contextOf(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<
   const status = nodeRuns ? await statusAt(socket) : undefined
   if (status === undefined) return { ...loaded, env, nodeRuns }
   const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
-  // Nodes of version 0.2.0 do not have this endpoint.
+  // A node that stops responding must not end the checks.
   const { settings } = await responseJson(apiClient(socket).settings.$get({}, { init })).catch(() => ({ settings: [] }))
   return { ...withRunningSettings(loaded, trustedSettings(loaded.config.dataDir, settings)), env, nodeRuns, status }
 }

@@ -166,7 +166,6 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
   const notOfferedReason = notOffered ?? settings.runtimeMissing
   const pool: Fields = provider.pool === undefined ? {} : { pool: poolLine(provider.pool) }
   if (notOfferedReason !== '') return { ...pool, offers: `${colors.yellow('nothing')}: ${plain(notOfferedReason)}` }
-  // A node of version 0.1.0 gives no reason.
   if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
   const otherPythons = settings.versions.pythons?.join(', ') ?? ''
@@ -205,7 +204,7 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
   }
 }
 
-/** Describes which container images jobs may use. Empty for older nodes. */
+/** Describes which container images jobs may use. */
 function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: NodeStatus['provider']): string {
   if (images.length === 0) return ''
   if (images.includes(NO_IMAGE)) return 'none; jobs with a container image are refused (--images off)'

@@ -195,9 +195,7 @@ export async function removeFriend(invocation: Invocation<object>): Promise<void
   const client = await connect(invocation)
   const friend = await responseJson(client.people.friends[':who'].$delete({ param: { who } }))
   await warnOfRunningJobs(client, output.err)
-  // The friend has already been removed, so an old node without this route must not fail the command.
-  const { unpaid: allUnpaid } = await responseJson(client.earnings.$get()).catch(() => ({ unpaid: [] }))
-  // Nodes up to 0.5.0 omit `peers`.
+  const { unpaid: allUnpaid } = await responseJson(client.earnings.$get())
   const unpaid = allUnpaid.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
   if (output.json) return printJson(output, { ...friend, unpaid })
   output.err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)

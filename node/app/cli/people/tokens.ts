@@ -27,8 +27,6 @@ export async function createToken(
   const ttlMs = flags.expires === undefined ? DEFAULT_TOKEN_TTL_MS : time('--expires', flags.expires, ['1m', '365d'])
   const client = await connect(invocation)
   await waitForAddresses(client, await findNode(flags, invocation.env), err)
-  // Fail on an older node, which lacks this route. It would ignore `attested` and create a token that admits anyone.
-  if (flags.attested) await responseJson(client.attestation.$get())
   const tokenOptions = {
     mine: flags.mine === true,
     ...(flags.attested && { attested: true }),

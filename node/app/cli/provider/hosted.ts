@@ -32,7 +32,7 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   const client = await connect(invocation)
   const { peer } = await responseJson(client.status.$get())
   const query = { fromAt: String(month.fromAt), toAt: String(month.toAt) }
-  // `hosts` are the internet hosts that this node contacted for jobs. Nodes up to version 0.4.0 omit them.
+  // `hosts` are the internet hosts that this node contacted for jobs.
   const { jobs, hosts: contacted = [] } = await responseJson(client.provider.history.$get({ query }))
   const hosts = contacted.map((row) => ({ ...row, who: requesterLabel(row, peer) }))
   const byLease = Map.groupBy(hosts, leaseKeyOf)

@@ -51,13 +51,7 @@ export const resumeProvider = requestCommand((client) => client.provider.resume.
 export async function endJob(invocation: Invocation<unknown>): Promise<void> {
   const { args, output } = invocation
   const client = await connect(invocation)
-  const { leases, queue = [] } = await responseJson(client.provider.$get())
-  const jobPrefix = args[0] ?? ''
-  const jobs = [...new Set([...leases, ...queue].map(({ job }) => job))].filter((job) => job.startsWith(jobPrefix))
-  // Nodes up to 0.7.0 need the whole ID. Anything else is sent unchanged, for the node to resolve or report.
-  const result = await responseJson(
-    client.provider.end.$post({ json: { job: jobs.length === 1 ? (jobs[0] ?? jobPrefix) : jobPrefix } })
-  )
+  const result = await responseJson(client.provider.end.$post({ json: { job: args[0] ?? '' } }))
   if (output.json) return printJson(output, result)
   output.err.line(
     result.ending.length > 0

@@ -62,8 +62,7 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
 
 /**
  * Describes the jobs that skipped this machine because of its price. `bestMicro` is the most that one would have paid.
- * `withoutLimit` counts those that had no spending limit in this currency, and so could not pay in it. Nodes up to
- * 0.5.0 omit it.
+ * `withoutLimit` counts those that had no spending limit in this currency, and so could not pay in it.
  */
 function missedLines({ jobs, withoutLimit = 0, bestMicro }: MissedJobs, currency: string | undefined): string[] {
   if (jobs === 0) return [`no job skipped this machine because of its price in the last ${LOOKBACK_DAYS} days`]

@@ -1,6 +1,6 @@
 /** `swarm run`: submits a program as a job, follows it, and exits with the program's exit code. */
 import { responseJson, type ApiClient } from '../../http/client.ts'
-import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
+import type { SubmittedJob } from '../../../jobs/job.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
@@ -46,7 +46,6 @@ import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { warnOfUnapplied, warnUnlessOwnOutputs } from '../../connection/unapplied.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
-import { postJob } from '../../connection/post-job.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
 import { recordSubmission } from '../apply/in-place.ts'
 import { withInPlaceSetting } from '../apply/setting.ts'
@@ -189,7 +188,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { needs } = submission
   warnOfAptModules(err, apt)
   // Include the package notes, which would otherwise go unseen with `--quiet` or `--detach`.
-  const leftOut = [...(archive.leftOut ?? []), ...notes]
+  const leftOut = [...archive.leftOut, ...notes]
   options.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
     printUploadNotes(err, { ...archive, leftOut })
@@ -278,12 +277,6 @@ function firstStep({ image, apt }: Submission, folder: string): string {
   return apt === undefined ? `packing ${folder}` : `looking up ${plain(apt)}`
 }
 
-/** Older nodes omit some fields. */
-type SubmitResponse = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & {
-  output: string
-  archive: Omit<PackedSource, 'leftOut'> & { leftOut?: string[] }
-}
-
 /**
  * Submits a job. Returns undefined if the user interrupted before its ID was known, in which case the node drops the
  * job.
@@ -292,20 +285,19 @@ async function submit(
   client: ApiClient,
   submission: Submission,
   interruptSignal: AbortSignal
-): Promise<SubmitResponse | undefined> {
+): Promise<(SubmittedJob & { output: string }) | undefined> {
   const dir = workingDirOf(submission)
   const onRefused = submission.dryRun ? rethrow : await excludeFromUploads(submission.output, dir === '' ? [] : dir)
   const timeout = new AbortController()
   interruptSignal.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
   try {
-    return await postJob(client, submission, timeout.signal)
+    return await responseJson(client.jobs.$post({ json: submission }, { init: { signal: timeout.signal } }))
   } catch (error) {
     if (timeout.signal.aborted) return undefined
     return await onRefused(error)
   }
 }
 
-/** Older nodes send neither field. */
 type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
 /** Prints the files excluded from the upload, and warnings about the included ones. */

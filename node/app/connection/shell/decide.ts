@@ -5,7 +5,7 @@ import { isLocal } from '../../../jobs/fields/kinds.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { capitalised, plain } from '../../format/text.ts'
-import { type ApiClient, NodeAnswerError } from '../../http/client.ts'
+import type { ApiClient } from '../../http/client.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import {
@@ -130,13 +130,7 @@ async function itemsOf(
     return offered.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
   const rule = project.fields.only ?? destination.only
   const hasProjectKey = destination.node.config.projectKey !== undefined
-  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule, hasProjectKey).catch(
-    (error: unknown) => {
-      // Nodes up to 0.3.0 know no audience, and could send none of this.
-      if (!(error instanceof NodeAnswerError) || error.code !== 'ERR_NO_ROUTE') throw error
-    }
-  )
-  if (recipients === undefined) return []
+  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule, hasProjectKey)
   // A re-run already has these fields, but its audience may have grown.
   const groups = Map.groupBy(inherited, ({ kind, name }) =>
     kind === 'path' || kind === 'variable' || isGitHistory({ kind, name }) ? `${kind} ${name}` : kind

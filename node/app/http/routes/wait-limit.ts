@@ -1,6 +1,6 @@
 /**
  * Keeps scripts from hanging: requests that wait for a job fail once it has been unreachable for ten minutes while this
- * machine was awake. The node enforces this, so that it also applies to old clients. The job itself is never stopped.
+ * machine was awake. The node enforces this, so that it applies to every client. The job itself is never stopped.
  */
 import { RESTART_SEARCH_MS } from '../../../../protocol/limits.ts'
 import { MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'

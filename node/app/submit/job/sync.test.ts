@@ -1,16 +1,13 @@
 import test from 'ava'
-import { featureMismatch } from '../../../../protocol/fit/features.ts'
 import { ProgramJobSchema, SubmitSchema } from '../../schema/jobs.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission.ts'
-import { readNeeds } from './needs.ts'
 
 const read = (flags: RunFlags, command = ['torchrun', '-m', 'train']): Submission =>
   readSubmission({ sync: 'local', nodes: 2, workingDir: 'none', ...flags }, command, {}, false)
 
-test('--sync runs on every node, without Ray unless asked, and not on older providers', (t) => {
+test('--sync runs on every node, without Ray unless asked', (t) => {
   t.like(SubmitSchema.parse(read({})).needs, { sync: 'local', perNode: true, ray: 'none' })
   t.is(read({ ray: '2.60.0' }).needs.ray, '2.60.0')
-  t.like(featureMismatch(readNeeds({ sync: 'compressed' }), {}), { asked: 'sync' })
 })
 
 test('what cannot work with --sync is refused by name', (t) => {

@@ -42,7 +42,7 @@ async function offered(dir: string, env = {}, fields = {}): Promise<string[]> {
   )
 }
 
-test('for an older client, git names the commit, has no history or remotes, and refuses to compare', async (t) => {
+test('without a state file, git names the commit, has no history or remotes, and refuses to compare', async (t) => {
   const root = project(t)
   const commit = commitFiles(root, { 'more.txt': '' })
   runGit(root, 'remote', 'add', 'origin', 'https://example.invalid/private')

@@ -36,7 +36,7 @@ export function taskOf(
   if (first === 'sbatch' && peek(second) !== '') return { tool: 'Slurm', args: words.slice(1) }
   const tool = toolOf(first)
   if (tool === undefined) return undefined
-  // As in 0.3.0, a script that a shell would execute runs as a plain program, even with `#SBATCH` lines.
+  // A script that a shell would execute runs as a plain program, even with `#SBATCH` lines.
   const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
   return tool === 'Slurm' && isProgram && !isConvertOnly ? undefined : { tool, args: words }
 }

@@ -37,8 +37,8 @@ const SWARM_MODULES_DIR = `\${SWARM_ROOT-}/swarm`
 
 /**
  * A Python script that marks the copies as prepared files, which are not downloaded as results unless the program
- * changes them. It skips other files at the target, such as restored checkpoints. It is inlined in the command, so that
- * any provider since 0.4.0 can run it.
+ * changes them. It skips other files at the target, such as restored checkpoints. It is part of the command,
+ * which reruns compare.
  */
 const MARK_PREPARED = `import os, pathlib, sys
 modules, marker, *mounts = sys.argv[1:]

@@ -66,7 +66,7 @@ export function createConfirmer(
     if (over.signal.aborted) return
     over.abort()
     mayStart = answer
-    // Nodes up to 0.5.0 reject this request, in which case this command confirms each plan itself.
+    // The node refuses this if the job has ended meanwhile.
     if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
   const askAboutPlan = async (signal: AbortSignal): Promise<boolean> => {

@@ -22,7 +22,7 @@ export async function waitForDeletions<T extends { holders: Array<Pick<HolderVie
   }
 }
 
-/** Returns no holders if the request fails, for example on an older node. No deletion is then reported. */
+/** Returns no holders if the request fails. No deletion is then reported. */
 export async function holdersOf(client: ApiClient, job: string): Promise<{ holders: HolderView[] }> {
   return await responseJson(client.audit.jobs[':job'].$get({ param: { job } })).catch(() => ({ holders: [] }))
 }

@@ -13,12 +13,12 @@ const WARNING = [
   '  to keep its place: swarm job extend j-1 --wait 4h\n'
 ]
 
-/** A node with two jobs that give up in an hour. Without `startAt`, it is too old to list the queue. */
+/** A node with two jobs that give up in an hour. Without `startAt`, it fails to list the queue. */
 function nodeWith(startAt?: number) {
   const row = (job: string) => ({ own: { job, name: 'large' }, state: 'waiting', givesUpAt: HOUR_MS, startAt })
   const queue = { at: 0, machines: [], jobs: [row('j-1'), row('j-2')] }
   const client = {
-    queue: { $get: async () => (startAt === undefined ? new Response('', { status: 404 }) : Response.json(queue)) },
+    queue: { $get: async () => (startAt === undefined ? new Response('', { status: 500 }) : Response.json(queue)) },
     jobs: { ':job': { $get: async () => Response.json(QUEUED) } }
   } as unknown as ApiClient
   const lines: string[] = []

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { gapLine, MISSING_END_LINE } from '../../../../core/text/log-gap.ts'
 import { markAsStderr } from '../../../../files/logs/log-marks.ts'
-import { byStream, programOutput, StdoutGaps } from './program-output.ts'
+import { programOutput, StdoutGaps } from './program-output.ts'
 
 test("the program's bytes are printed without notes and ranks, however the log is cut", (t) => {
   const own = ['{"a": 1}\r\n', 'swarm: said by the program\n', '\n', `\xff\0${'x'.repeat(20_000)}`]
@@ -20,18 +20,6 @@ test("the program's bytes are printed without notes and ranks, however the log i
       printer.end()
       t.deepEqual(printed, [own.join(''), `swarm: restored\n${late}`])
     }
-})
-
-test('a lead of 0.3.0 that merges the logs of ranks with marks loses no line of stdout', (t) => {
-  const printed = ['', '']
-  const sink = (at: number) => ({ write: (bytes: string | Uint8Array) => void (printed[at] += bytes.toString()) })
-  const printer = byStream(programOutput(sink(0), sink(1), true), programOutput(sink(1), sink(1), true), true)
-  const zero = '(rank 0, ip=100.64.0.1) '
-  const one = '(rank 1, ip=100.64.0.2) '
-  const [warning, rest] = markAsStderr(Buffer.from('warning\n')).toString().split('\n')
-  printer.write(Buffer.from(`${one}${warning}\n${zero}result\n${one}${rest}done\n`))
-  printer.end()
-  t.deepEqual(printed, ['warning\nresult\ndone\n', ''])
 })
 
 test('only a gap that can hold stdout makes piped output incomplete', (t) => {

@@ -57,18 +57,8 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
 }
 
 /** Splits a log with stream markers between the stdout and stderr printers. */
-export function byStream(stdout: LogPrinter, stderr: LogPrinter, hasRanks: boolean): LogPrinter {
-  let printer = stdout
-  let wasStderr = false
-  let isLineStart = true
-  const splitter = new StreamSplitter((bytes, isStderr) => {
-    // A lead of version 0.3.0 leaves other ranks' markers in the middle of lines, where they may enclose any rank's
-    // stdout. So honor a stderr marker only at the start of a line.
-    if (isStderr !== wasStderr) printer = isStderr && (isLineStart || !hasRanks) ? stderr : stdout
-    wasStderr = isStderr
-    isLineStart = bytes.at(-1) === 10
-    printer.write(bytes)
-  })
+export function byStream(stdout: LogPrinter, stderr: LogPrinter): LogPrinter {
+  const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
   return {
     write: (bytes) => splitter.write(bytes),
     end() {

@@ -336,7 +336,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     }
     case 'job:not-held':
       return warn(
-        `${nameOf(view, event.peer)} does not keep the sandboxes of failed programs: it does not allow shell access to jobs, or runs an older version of Swarm`
+        `${nameOf(view, event.peer)} does not keep the sandboxes of failed programs: it does not allow shell access to jobs`
       )
     case 'job:finishing':
       return showOutcome({ steps, sink }, event, view)

@@ -77,7 +77,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   const form = isBrief && logSink.isTerminal ? 'brief' : 'labelled'
   const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
-  const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
+  const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr))
   // Piped output is a result, so a gap in it is a failure.
   const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
   const printer: LogPrinter = {
