@@ -20,7 +20,6 @@ const needs = {
   nodes: 1,
   cpus: 1,
   memoryMib: 100,
-  diskMib: 0,
   termMs: 60_000,
   region: '',
   maxPriceMicroPerGpuHour: 0,
@@ -29,7 +28,7 @@ const needs = {
   python: '',
   durationMs: 0
 }
-const job = { command: ['true'], needs, waitMs: 0 }
+const job = { command: ['true'], needs }
 const program = { job, dir: WORK, env: {} }
 const missing = { ...program, dir: `${WORK}/missing` }
 const plan = {
@@ -44,9 +43,10 @@ const plan = {
 }
 const study = { plan, output: `${WORK}/new/study`, reportTimeoutMs: 1000 }
 const map = { inputs: ['a', 'b'], from: WORK, output: `${WORK}/new/map` }
+const stepJob = { ...job, waitMs: 0 }
 const steps = [
-  { name: 'first', ...program, dir: `${WORK}/corpus` },
-  { name: 'second', ...missing }
+  { name: 'first', ...program, job: stepJob, dir: `${WORK}/corpus` },
+  { name: 'second', ...missing, job: stepJob }
 ]
 const service = { replicas: 2, port: 8000, maxRequests: 1, loadMs: 60_000 }
 const strangersJob = { command: 'true', only: 'nobody' }
@@ -127,6 +127,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
     {
       body: {
         ...job,
+        waitMs: 0,
         name: 'fresh',
         env: {},
         dryRun: false,
@@ -199,7 +200,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
       body: {
         name: 'flow',
         output: `${WORK}/flow`,
-        steps: steps.map((step) => ({ ...step, job: { ...job, only: 'anna' } }))
+        steps: steps.map((step) => ({ ...step, job: { ...stepJob, only: 'anna' } }))
       },
       error: NO_DIRECTORY
     }

@@ -175,6 +175,23 @@ test('a submission reaches the node with its environment', async (t) => {
   t.regex(await rounded.text(), /6687881544318117707 has too many digits/)
 })
 
+test('a submission with an unknown option is refused', async (t) => {
+  const { node, send } = setUp()
+  for (const [path, body, message] of [
+    ['jobs', { ...SUBMISSION, inPlce: true }, /^unknown field inPlce; did you mean inPlace/],
+    ['jobs', { ...SUBMISSION, needs: { ...NEEDS, totalGpu: 2 } }, /^needs: unknown field totalGpu; did you mean/],
+    ['maps', { job: { needs: NEEDS, command: ['true'], onyl: 'mine' } }, /job: unknown field onyl/],
+    ['studies', { job: { needs: NEEDS, command: ['true'], maxCostMicro: 1 } }, /job: unknown field maxCostMicro/],
+    ['steps', { steps: [{ only: 'mine' }] }, /steps\.0: unknown field only/],
+    ['services', { wram: '9-17' }, /unknown field wram/]
+  ] as const) {
+    const response = await send('POST', `/v1/${path}`, body)
+    t.is(response.status, 400)
+    t.regex(((await response.json()) as { message: string }).message, message)
+  }
+  t.deepEqual(node.calls, [])
+})
+
 test('a service cannot have the name with which paths of the API begin', async (t) => {
   const { message } = (await (await setUp().send('POST', '/v1/services', { name: 'v1' })).json()) as { message: string }
   t.regex(message, /name: must not be v1/)

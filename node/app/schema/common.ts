@@ -12,7 +12,7 @@ export const JobParam = z.object({ job: z.string().regex(/^j-[0-9a-f]{16}$/, 'mu
 /** A local path. The CLI and the node run on the same machine. */
 export const AbsolutePath = z.string().refine(isAbsolute, 'must be an absolute path')
 
-const Gpus = z.object({
+const Gpus = z.strictObject({
   models: z.array(z.string().max(64)).max(16),
   minMemoryGb: z.number().nonnegative(),
   maxMemoryGb: z.number().nonnegative(),
@@ -22,12 +22,9 @@ const Gpus = z.object({
 
 const { perNode, egress, minNodes, ...required } = apiShape('needs')
 
-/**
- * A job's resource requirements. The node adds the archive size itself. Fields with defaults may be missing in requests
- * from version 0.1.0.
- */
+/** A job's resource requirements. The node adds the archive size itself. */
 export const Needs = z
-  .object({
+  .strictObject({
     ...required,
     gpus: Gpus.optional(),
     packed: z.boolean().optional().describe('whether a job without GPUs may share a machine with other jobs'),

@@ -36,7 +36,7 @@ const PhaseTimes = Object.fromEntries(
 ) as Record<`${keyof typeof PHASES}Ms`, z.ZodOptional<z.ZodType<number, number>>>
 
 /** Timeouts of the job's phases. `protocol/limits.ts` defines the values that providers accept. */
-const TimesSchema = z.object({ ...PhaseTimes, ...apiShape('times') })
+const TimesSchema = z.strictObject({ ...PhaseTimes, ...apiShape('times') })
 
 /** The name of a study, a service or a data set. */
 export const ProgramName = apiSchema(plainName)
@@ -114,7 +114,7 @@ const InnerPath = z.string().refine((path) => path === '' || pathProblem(path) =
  * `packages`, `lostConda` means that they replace the project's conda environment. `raylessImports` is set if the
  * program does not need Ray, and lists the preinstalled packages that it may import.
  */
-const SubmitFields = z.object({
+const SubmitFields = z.strictObject({
   ...apiShape('job'),
   name: z.string().min(1).max(64),
   needs: Needs,
@@ -163,7 +163,7 @@ const SubmitFields = z.object({
     })
     .optional(),
   repository: z
-    .object({
+    .strictObject({
       subdir: InnerPath,
       head: z
         .object({ commit: z.string().regex(/^([0-9a-f]{40}|[0-9a-f]{64})$/), branch: InnerPath, object: z.base64() })
@@ -184,7 +184,7 @@ const SubmitFields = z.object({
     .optional(),
   data: z
     .array(
-      z.object({
+      z.strictObject({
         name: ProgramName,
         path: z.union([AbsolutePath, DataAddress]).optional(),
         placeIn: z
@@ -269,7 +269,7 @@ export const EarlierSubmissionSchema: z.ZodType<EarlierSubmission> = RecipeSchem
       results: z.array(z.object(all(z.string(), 'name', 'job'))).describe('the datasets that are results of jobs')
     })
     .optional()
-    .describe('absent for jobs of 0.5.0 and older')
+    .describe('absent if the job has not recorded them')
 })
 
 export const ValueHashesSchema = z.object({

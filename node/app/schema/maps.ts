@@ -8,7 +8,7 @@ import { Count } from '../../core/schema.ts'
  * Relative `inputs` are resolved against `from`. `without` lists paths to exclude from the upload, and `alsoFrom` extra
  * directories whose files are uploaded as if they were in `dir`. `doneBy` is the target completion time.
  */
-export const MapSubmitSchema = z.object({
+export const MapSubmitSchema = z.strictObject({
   name: ProgramName,
   job: ProgramJobSchema,
   inputs: z.array(z.string().min(1)).min(1),
@@ -23,7 +23,7 @@ export const MapSubmitSchema = z.object({
   maxCostMicro: z.number().int().positive().optional(),
   doneBy: Count.optional(),
   check: z
-    .object({
+    .strictObject({
       share: z.number().min(0).max(1),
       tolerance: z.number().min(0).max(1).optional(),
       program: z.array(z.string()).min(1).optional()

@@ -12,7 +12,7 @@ const Range = z
   .refine(({ min, max }) => min <= max, 'must have a min that is not greater than max')
 const Replicas = z.union([z.number().int().min(1).max(MAX_REPLICAS), Range])
 
-const FineTuningSchema = z.object({
+const FineTuningSchema = z.strictObject({
   model: z.string().min(1).max(256),
   engine: z.enum(TuningEngine),
   job: ProgramJobSchema,
@@ -23,7 +23,7 @@ const FineTuningSchema = z.object({
  * `mayPause` allows downtime during an update, if providers cannot run the old and new program together. `without`
  * lists paths to exclude from the upload. `namedAfter` is the hub model that the service's name was derived from.
  */
-export const ServiceSubmitSchema = z.object({
+export const ServiceSubmitSchema = z.strictObject({
   name: ProgramName.refine(
     (name) => name !== 'v1',
     'must not be v1, which is the path prefix of the OpenAI API: choose another name'

@@ -7,19 +7,19 @@ import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 import { TOTAL_ONLY_IN_JOBS } from '../../jobs/fields/total.ts'
 
 /** `without` lists paths to exclude from a step's upload. A map's relative `inputs` are resolved against `from`. */
-export const StepsSubmitSchema = z.object({
+export const StepsSubmitSchema = z.strictObject({
   name: ProgramName,
   output: AbsolutePath,
   file: AbsolutePath.optional(),
   steps: z
     .array(
       z
-        .object({
+        .strictObject({
           name: ProgramName,
           after: z.array(z.string().min(1).max(64)).max(256).default([]),
           job: StepJobSchema,
           map: z
-            .object({
+            .strictObject({
               inputs: z.array(z.string().min(1)).min(1),
               chunk: z.number().int().positive().optional(),
               header: z.boolean().optional(),

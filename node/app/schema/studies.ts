@@ -57,7 +57,7 @@ const PlanSchema = z
   }) as unknown as z.ZodType<StudyPlan>
 
 /** `without` lists paths to exclude from the upload. */
-export const StudySubmitSchema = z.object({
+export const StudySubmitSchema = z.strictObject({
   name: ProgramName,
   plan: PlanSchema,
   job: ProgramJobSchema,
