@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { constants, open } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { responseJson, type ApiClient, apiClient } from '../http/client.ts'
+import { ANY_PROVIDER } from '../schema/any-provider.ts'
 import { isAlive } from '../http/socket.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { NodeStatus } from '../../jobs/node.ts'
@@ -192,12 +192,12 @@ export async function waitForProviders(
   if (peers.length === 0 && config.bootstrap.length === 0 && !config.mdns && !isPublic) return
   // Search without requirements. DHT servers see the query, and must not learn the needs of a job that is restricted to
   // trusted providers.
-  const needs = { ...NO_REQUIREMENTS, termMs: 1 }
   await whileJoining(
     client,
     err,
     async ({ connectedPeers }) =>
-      connectedPeers > 0 && (await responseJson(client.providers.search.$post({ json: { needs, limit: 1 } }))).seen > 0
+      connectedPeers > 0 &&
+      (await responseJson(client.providers.search.$post({ json: { needs: ANY_PROVIDER, limit: 1 } }))).seen > 0
   )
 }
 

@@ -1,6 +1,5 @@
 /** Finds out whether a name or an ID means work of this machine's node, or of the user's deputy. */
 import type { RowOf, Section, SectionName } from '../../deputies/list.ts'
-import { isDryRun } from '../../jobs/history/query.ts'
 import type { ListedJob } from '../../jobs/job.ts'
 import type { Parent } from '../../jobs/parent.ts'
 import { UsageError } from '../command/errors.ts'
@@ -137,7 +136,7 @@ function jobQuery(text: string): Record<string, string> {
 function matchingJobs(jobs: readonly ListedJob[], text: string): Work[] {
   return jobs
     .filter(({ job, name }) => name === text.normalize() || (isIdPrefix(text) && job.startsWith(text)))
-    .map((view) => ({ kind: 'job', id: view.job, submittedAt: view.submittedAt, isDryRun: isDryRun(view) }))
+    .map((view) => ({ kind: 'job', id: view.job, submittedAt: view.submittedAt, isDryRun: view.dryRun === true }))
 }
 
 function matchingWorkloads(

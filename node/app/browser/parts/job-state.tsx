@@ -6,7 +6,7 @@ import { causeText } from '../../../core/text/end-cause.ts'
 import { outageText } from '../../format/members.ts'
 
 export function JobState({ job }: { job: JobView }): JSX.Element {
-  const { phase, outcome, waiting, startedAt, dryRun } = job
+  const { phase, outcome, waiting, dryRun } = job
   const outage = outageText(job)
   if (outage !== '') return <span class="state warn">{outage}</span>
   if (job.othersWaiting !== undefined)
@@ -19,9 +19,7 @@ export function JobState({ job }: { job: JobView }): JSX.Element {
     const isWaiting = waiting !== undefined || phase === 'waiting'
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>
   }
-  // Older versions did not mark dry runs.
-  if (dryRun === true || (outcome.cause === 'succeeded' && startedAt === undefined))
-    return <span class="state rest">dry run</span>
+  if (dryRun === true) return <span class="state rest">dry run</span>
   const colorClass = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
   return <span class={`state ${colorClass}`}>{causeText(outcome)}</span>
 }

@@ -2,7 +2,7 @@
 import { commaList } from '../../../core/text/comma-list.ts'
 import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
-import { JOB_STATES, isDryRun } from '../../../jobs/history/query.ts'
+import { JOB_STATES } from '../../../jobs/history/query.ts'
 import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
@@ -274,7 +274,7 @@ async function fetchRows(client: ApiClient, query: ListQuery, limit: number): Pr
 /** A job's phase or, once it has ended, the cause. */
 export function coloredJobState({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
   const { phase, outcome, held, waitsFor } = view
-  if (isDryRun(view)) return 'dry run'
+  if (view.dryRun === true) return 'dry run'
   const outage = outageText(view)
   if (outage !== '') return colors.yellow(outage)
   if (waitsFor !== undefined) return colors.cyan(`waiting for ${waitsFor.map(({ name }) => plain(name)).join(', ')}`)
