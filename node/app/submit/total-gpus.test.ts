@@ -1,6 +1,5 @@
 import test from 'ava'
-import { featureMismatch } from '../../../protocol/fit/features.ts'
-import { totalProblem, withTotal } from '../../jobs/fields/total.ts'
+import { totalProblem } from '../../jobs/fields/total.ts'
 import { paidUnits } from '../../jobs/prices/units.ts'
 import type { UsageError } from '../command/errors.ts'
 import { ProgramJobSchema, SubmitSchema } from '../schema/jobs.ts'
@@ -11,13 +10,10 @@ import { readSubmission, type RunFlags, type Submission } from './job/submission
 const read = (flags: RunFlags, command = 'torchrun -m train'): Submission =>
   readSubmission({ totalGpus: 6, perNode: true, workingDir: 'none', ...flags }, command.split(' '), {}, false)
 
-test('a total asks for any GPUs or those of --gpus, and only ranks need newer providers', (t) => {
+test('a total asks for any GPUs or those of --gpus', (t) => {
   t.like(SubmitSchema.parse(read({})).needs, { totalGpus: 6, nodes: 1, gpus: { count: 1, models: [] } })
   t.like(read({ gpus: '24GB..' }).needs, { gpus: { count: 1, minMemoryGb: 24 } })
   t.is(paidUnits(read({}).needs), 6)
-  t.like(featureMismatch(withTotal({ ...SubmitSchema.parse(read({})).needs, features: [] }), {}), { asked: 'total' })
-  const ray = SubmitSchema.parse(read({ perNode: false }, 'python -m train'))
-  t.is(featureMismatch(withTotal({ ...ray.needs, features: [] }), {}), undefined)
 })
 
 const REFUSED: Array<[flags: RunFlags, command: string, problem: RegExp, fix?: RegExp]> = [

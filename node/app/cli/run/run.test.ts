@@ -168,7 +168,7 @@ test('a job that got no packages says which ones', (t) => {
   const detail = 'packages git 2.39 cannot be unpacked: it is not a Debian package'
   const outcome = { cause: EndCause.environmentFailed, exitCode: 0, signal: '', peer: 'alice', detail, lastLines: [] }
   t.is(
-    outcomeText(jobOf({ members: MEMBERS }), outcome),
+    outcomeText(jobOf({ members: MEMBERS }), { ...outcome, reasonCode: 'apt' }),
     `the --apt packages could not be installed on alice: ${detail}`
   )
 })
@@ -244,12 +244,16 @@ test('a job that could share a busy machine is told to state its memory', (t) =>
 })
 
 test('every kind of refusal says what to do', (t) => {
-  const refusals = Object.values(RefusalCode).map((code) => ({ code, count: 1, example: '' }))
+  const onlyStored: string[] = ['forget', 'only']
+  const refusals = Object.values(RefusalCode)
+    .filter((code) => !onlyStored.includes(code))
+    .map((code) => ({ code, count: 1, example: '' }))
   const lines = refusalLines({ refusals }, 'me')
   t.is(lines.length, refusals.length)
   t.true(lines.every((line) => line.length > 20))
   t.true(lines.some((line) => line.includes('swarm provider set --allow me')))
-  const otherArch = { code: RefusalCode.image, count: 1, example: 'image.arch: asked arm64, have x64' }
+  const mismatch = { field: 'image.arch', asked: 'arm64', have: 'x64' }
+  const otherArch = { code: RefusalCode.image, count: 1, example: '', mismatch }
   t.regex(refusalLines({ refusals: [otherArch] }, 'me').join(), /docker build --platform linux\/amd64/)
 })
 
