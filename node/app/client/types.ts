@@ -3702,7 +3702,7 @@ export interface Operations {
       warnings: Array<string>
     }
   }
-  /** List this requester's jobs, newest first: by default the last 1,000, plus all from the last week. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=`. `group=true` lists each workload once instead of its jobs, and `parent` lists the jobs of one */
+  /** List this requester's jobs, newest first: by default the last 1,000. Filter with `limit`, `state`, `sinceAt`, `name`, `text` (matches the name or command) and `id` (a prefix). For the next page, pass the response's `next` as `?before=`. `group=true` lists each workload once instead of its jobs, and `parent` lists the jobs of one */
   'GET /v1/jobs': {
     query?: {
       limit?: string | undefined
@@ -3881,7 +3881,7 @@ export interface Operations {
             sha256: string
           }
         | undefined
-      /** absent for jobs of 0.5.0 and older */
+      /** absent if the job has not recorded them */
       inputs?:
         | {
             /** a digest of the requested packages */
