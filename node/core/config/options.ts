@@ -60,7 +60,8 @@ export function givenFlags(command: ParsedCommand): Record<string, unknown> {
   const settings: Record<string, unknown> = {}
   for (const key of CONFIG_KEYS) {
     const value = valueOf(nameOf(key).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase()))
-    if (value !== undefined) settings[key] = hasUnitInKey(key) ? parseWithUnit(key, String(value), flagOf(key)) : value
+    if (value === undefined) continue
+    settings[key] = hasUnitInKey(key) && typeof value === 'string' ? parseWithUnit(key, value, flagOf(key)) : value
   }
   return settings
 }
