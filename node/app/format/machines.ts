@@ -144,6 +144,6 @@ export function earningsText({ month, providedMs, earned }: MachineDetails): str
 /** Explains why no jobs or earnings are shown for an online machine. */
 export function noDetailsText({ isFromAdvert }: MachineView): string {
   return isFromAdvert === true
-    ? 'It sends no report, because it is outdated or does not know your node. This is its advert.'
+    ? 'It sends no report, because it does not know your node. This is its advert.'
     : "It sends details, jobs and earnings only to its owner's machines. Its owner marks those with `swarm own add`."
 }

@@ -116,7 +116,7 @@ async function found({ invocation, client, network, plan }: UpgradeContext): Pro
       'to change that: --member NAME=MACHINE, --without MACHINE, --name NAME. All other machines are disconnected, and need an invitation',
       ...endingLines(plan),
       "other members' join tokens and project keys end too",
-      'nodes of older releases stay, but enforce no removals, and cannot reach members that join later'
+      'until a machine has confirmed the upgrade, it enforces no removals, and cannot reach members that join later'
     ]
     await confirmOrThrow(invocation, consequences, `Upgrade ${network}?`)
   } catch (error) {
@@ -139,7 +139,7 @@ async function found({ invocation, client, network, plan }: UpgradeContext): Pro
 function noteOn({ isVerified, isOutdated }: Pick<Machine, 'isVerified' | 'isOutdated'>): string {
   const notes = [
     isVerified ? [] : 'name not verified',
-    isOutdated ? 'older release: leave it out if it joined with a token' : []
+    isOutdated ? 'sent no report: leave it out if it joined with a token' : []
   ]
   return notes.flat().join('; ')
 }
