@@ -32,14 +32,15 @@ export function hasProtoKey(input: unknown): boolean {
   return false
 }
 
-/** The names of the fields that the schema has at a path. */
+/** The names of the fields that the schema has at a path, without deprecated ones. */
 export function keysAt(schema: z.ZodType, path: FieldPath): string[] {
   let current: unknown = schema
   // Array indices are skipped, because `unwrapSchema` unwraps an array to its element schema.
   for (const key of path)
     if (typeof key === 'string')
       current = ownValue(fieldsOf(current), key) ?? (unwrapSchema(current) as { valueType?: unknown }).valueType
-  return Object.keys(fieldsOf(current))
+  const fields = Object.entries(fieldsOf(current))
+  return fields.filter(([, field]) => (field as z.ZodType).meta()?.deprecated !== true).map(([name]) => name)
 }
 
 /** An object schema's fields. For a union, the fields of all alternatives. */
@@ -48,8 +49,9 @@ function fieldsOf(schema: unknown): Record<string | number, unknown> {
   return shape ?? Object.assign({}, ...options.map(fieldsOf))
 }
 
-/** Unwraps optional, default and array schemas. */
+/** Unwraps optional, default and array schemas, and the input of a transform. */
 function unwrapSchema(schema: unknown): unknown {
-  const { unwrap } = (schema ?? {}) as { unwrap?: () => unknown }
+  const { unwrap, in: input } = (schema ?? {}) as { unwrap?: () => unknown; in?: unknown }
+  if (input !== undefined) return unwrapSchema(input)
   return typeof unwrap === 'function' ? unwrapSchema(unwrap.call(schema)) : (schema ?? {})
 }
