@@ -2,6 +2,7 @@
  * Splits a churn trace (a table of when nodes were online) into rows of cells, in the formats that spreadsheets, R and
  * pandas write.
  */
+import { CsvError, parse } from 'csv-parse/sync'
 
 /** A row with its 1-based line number. */
 export interface Row {
@@ -59,25 +60,23 @@ function separatorOf(sample: ReadonlyArray<{ content: string }>): string {
 /** Splits a line into cells, and removes their quotes and surrounding whitespace. */
 function cellsOf(content: string, separator: string): string[] {
   const text = separator === '' ? content.trim().replaceAll('\t', ' ') : content
-  const delimiter = separator === '' ? ' ' : separator
-  if (!text.includes('"'))
-    return text.split(separator === '' ? WHITESPACE_SEPARATOR : delimiter).map((cell) => cell.trim())
-  const cells: string[] = []
-  let position = 0
-  for (;;) {
-    while (text[position] === ' ') position++
-    const close = text[position] === '"' ? closingQuote(text, position) : -1
-    const end = text.indexOf(delimiter, close === -1 ? position : close)
-    const cell = close === -1 ? text.slice(position, end === -1 ? undefined : end) : text.slice(position + 1, close)
-    cells.push((close === -1 ? cell : cell.replaceAll('""', '"')).trim())
-    if (end === -1) return cells
-    position = end + 1
-  }
+  const cells = (text.includes('"') && quotedCells(text, separator)) || text.split(separator || WHITESPACE_SEPARATOR)
+  return cells.map((cell) => cell.trim())
 }
 
-/** The index of the quote that closes the one at `start`, or -1. A doubled quote is an escaped quote. */
-function closingQuote(text: string, start: number): number {
-  let position = text.indexOf('"', start + 1)
-  while (position !== -1 && text[position + 1] === '"') position = text.indexOf('"', position + 2)
-  return position
+/** Undefined if the quotes do not match, as may happen in a comment. They then count as text. */
+function quotedCells(text: string, separator: string): string[] | undefined {
+  try {
+    const [cells] = parse(text, {
+      delimiter: separator || ' ',
+      relax_quotes: true,
+      trim: separator !== '',
+      // Several blanks are one separator, so only quotes can make a cell empty there.
+      cast: (cell, { quoting }) => (separator === '' && cell === '' && !quoting ? undefined : cell)
+    })
+    return cells?.filter((cell) => cell !== undefined)
+  } catch (error) {
+    if (error instanceof CsvError) return undefined
+    throw error
+  }
 }
