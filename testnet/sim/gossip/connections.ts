@@ -1,16 +1,21 @@
 /**
  * Connections between nodes: which peers a node dials, and when it notices that a peer is gone. A node dials random
- * online nodes, because peer discovery is the DHT's job and not GossipSub's.
+ * online nodes, because peer discovery is the DHT's job and not GossipSub's. `dht-join.ts` has the one exception.
  *
  * A peer that leaves gracefully closes its connections, which the other ends notice after one network delay. If a peer
  * crashes or hangs, or a partition cuts the link, the other end notices only at its next ping.
  */
 import { type GossipCore, GossipEvent, sendControl } from './core.ts'
+import { DhtJoin, PARALLEL_DIALS, REQUEST_TRIPS } from './dht-join.ts'
 import { GOSSIP_BYTES } from '../scenario/gossip-options.ts'
 import { MAX_TOPICS, type Overlay } from './overlay.ts'
 
-/** One-way trips before GossipSub can use a new connection: TCP, Noise, the muxer, identify and its own stream. */
+/** One-way trips before GossipSub learns of a new connection: TCP, Noise, the muxer and identify. */
 const HANDSHAKE_TRIPS = 8
+/** One-way trips in which each end then opens its GossipSub stream. */
+const STREAM_TRIPS = 2
+/** The second number of a `connected` event, once both streams are open. */
+const HAS_STREAMS = 1
 /** A connection is closed after this many lost pings in a row. */
 const PING_TRIES = 3
 /** The maximum number of random draws to find a dialable peer. Many peers may be offline. */
@@ -30,12 +35,19 @@ export class Connections {
   #onSubscriber: (node: number, linkIndex: number, topic: number) => void
   /** Each node's number of dials in progress. */
   #pendingDials: Uint8Array
+  /** When each node has opened the streams to all of its new peers. */
+  #streamsOpenAt: Float64Array
+  #dhtJoin: DhtJoin | undefined
+  /** The nodes that are still looking up their own key. They dial no random peers, and no random peer knows them. */
+  #joining = new Set<number>()
 
   constructor(core: GossipCore, onSubscriber: (node: number, linkIndex: number, topic: number) => void) {
     this.#core = core
     this.#overlay = core.overlay
     this.#onSubscriber = onSubscriber
     this.#pendingDials = new Uint8Array(core.overlay.nodes)
+    this.#streamsOpenAt = new Float64Array(core.overlay.nodes)
+    if (core.options.joinsByDht) this.#dhtJoin = new DhtJoin(core.draws, core.overlay.nodes)
   }
 
   /**
@@ -63,6 +75,7 @@ export class Connections {
    * they predated the run.
    */
   dial(node: number, isPreexisting: boolean): void {
+    if (this.#joining.has(node)) return
     const { dials } = this.#core.options
     let missing = dials - this.#overlay.outboundCount(node) - (this.#pendingDials[node] as number)
     for (; missing > 0 && !this.#overlay.isFull(node); missing--) {
@@ -73,13 +86,28 @@ export class Connections {
     }
   }
 
+  /** Opens the first connections of a node that has come online. */
+  join(node: number): void {
+    if (this.#dhtJoin === undefined) return this.dial(node, false)
+    const peers = this.#dhtJoin.closestPeers(node, (peer) => this.#canConnectTo(node, peer))
+    // When each of the lookup's parallel requests has been answered, so that the next peer is dialed.
+    const freeAfterMs = Array.from({ length: PARALLEL_DIALS }, () => 0)
+    for (const peer of peers.slice(0, this.#core.options.dials)) {
+      const afterMs = Math.min(...freeAfterMs)
+      const tripMs = this.#open(node, peer, afterMs)
+      freeAfterMs[freeAfterMs.indexOf(afterMs)] = afterMs + tripMs * (HANDSHAKE_TRIPS + REQUEST_TRIPS)
+    }
+    if (this.#pendingDials[node] !== 0) this.#joining.add(node)
+  }
+
   /** Dials one of `subscribers` that is not connected yet. */
   dialOneOf(node: number, subscribers: readonly number[]): void {
     if (subscribers.length === 0 || this.#overlay.isFull(node)) return
     for (let tries = 0; tries < DIAL_TRIES; tries++) {
       const peer = subscribers[this.#core.draws.below(node, subscribers.length)] as number
       if (!this.#canConnectTo(node, peer)) continue
-      return this.#open(node, peer)
+      this.#open(node, peer)
+      return
     }
   }
 
@@ -91,9 +119,11 @@ export class Connections {
     )
   }
 
-  /** Called at the end of a handshake. */
-  onConnected(node: number, peer: number): void {
+  /** Called at the end of a handshake, and with `queuesStreams` again when the streams are open. */
+  onConnected(node: number, peer: number, stage: number): void {
+    if (this.#core.options.queuesStreams && stage !== HAS_STREAMS) return this.#openStreams(node, peer)
     this.#pendingDials[node] = Math.max(0, (this.#pendingDials[node] as number) - 1)
+    if (this.#pendingDials[node] === 0) this.#joining.delete(node)
     const { online } = this.#core.network
     if (online[node] === 0) return
     if (online[peer] === 1) this.connect(node, peer)
@@ -120,6 +150,8 @@ export class Connections {
   forget(node: number): void {
     this.#overlay.clear(node)
     this.#pendingDials[node] = 0
+    this.#streamsOpenAt[node] = 0
+    this.#joining.delete(node)
   }
 
   /** Schedules a check of a connection at the next ping, because a message was lost or a partition began. */
@@ -203,19 +235,32 @@ export class Connections {
     return this.#core.draws.below(node, pingMs) + pingTimeoutMs
   }
 
-  #open(node: number, peer: number): void {
+  /** Starts a handshake after a delay. Returns the time of one trip to the peer, or 0 if the dial is lost. */
+  #open(node: number, peer: number, afterMs = 0): number {
     const { kernel } = this.#core.network
     const arrivalMs = this.#core.network.deliver(node, peer, GOSSIP_BYTES.subscription, 'control')
-    if (arrivalMs < 0) return
+    if (arrivalMs < 0) return 0
     this.#pendingDials[node] = (this.#pendingDials[node] as number) + 1
-    const readyMs = kernel.now + (arrivalMs - kernel.now) * HANDSHAKE_TRIPS
+    const tripMs = arrivalMs - kernel.now
+    const readyMs = kernel.now + afterMs + tripMs * HANDSHAKE_TRIPS
     kernel.at(readyMs, this.#core.firstKind + GossipEvent.connected, node, peer)
+    return tripMs
+  }
+
+  /** Like `outboundInflightQueue` in @libp2p/gossipsub, a node opens one stream at a time. */
+  #openStreams(node: number, peer: number): void {
+    const { kernel, latency } = this.#core.network
+    const openAt = [node, peer].map((end) => {
+      const startMs = Math.max(kernel.now, this.#streamsOpenAt[end] as number)
+      return (this.#streamsOpenAt[end] = startMs + STREAM_TRIPS * latency.delayMs(node, peer))
+    })
+    kernel.at(Math.max(...openAt), this.#core.firstKind + GossipEvent.connected, node, peer, HAS_STREAMS)
   }
 
   #pickPeer(node: number): number {
     for (let tries = 0; tries < DIAL_TRIES; tries++) {
       const peer = this.#core.draws.below(node, this.#overlay.nodes)
-      if (this.#canConnectTo(node, peer)) return peer
+      if (!this.#joining.has(peer) && this.#canConnectTo(node, peer)) return peer
     }
     return -1
   }

@@ -176,7 +176,7 @@ export class GossipModel {
     this.messages.forget(node)
     this.since[node] = this.#network.kernel.now
     this.#drawPhase(node)
-    this.#connections.dial(node, false)
+    this.#connections.join(node)
     this.#core.arm(node)
   }
 
@@ -221,7 +221,7 @@ export class GossipModel {
       case GossipEvent.heartbeat:
         return this.#onHeartbeat(node)
       case GossipEvent.connected:
-        return this.#connections.onConnected(node, a)
+        return this.#connections.onConnected(node, a, b)
       case GossipEvent.check:
         return this.#connections.onCheck(node, a)
       case GossipEvent.subscription:

@@ -46,6 +46,13 @@ export interface GossipOptions {
    */
   dials: number
   maxLinks: number
+  /** Whether a node that comes online first dials its neighbors in the DHT, instead of random nodes. */
+  joinsByDht: boolean
+  /**
+   * Whether a node opens the streams to its new peers one at a time, as the JavaScript package does. Scenarios without
+   * jobs leave this out, because they are compared with other implementations.
+   */
+  queuesStreams: boolean
   /**
    * The ping interval for detecting dead peers. A node closes the connection if there is no response within
    * `pingTimeoutMs`.
@@ -80,6 +87,8 @@ export const GOSSIPSUB: Readonly<GossipOptions> = Object.freeze({
   validationMs: 0,
   dials: 10,
   maxLinks: 32,
+  joinsByDht: false,
+  queuesStreams: false,
   pingMs: 10_000,
   pingTimeoutMs: 5_000
 })
@@ -93,6 +102,8 @@ export const SWARM_GOSSIPSUB: Readonly<GossipOptions> = Object.freeze({
   dScore: 4,
   floodPublish: false,
   idontwantBytes: 4_096,
+  joinsByDht: true,
+  queuesStreams: true,
   pingMs: 30_000
 })
 
