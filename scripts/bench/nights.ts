@@ -1,8 +1,4 @@
-/**
- * Simulates 8-hour jobs whose requester is offline for 14 hours a day, and prints how many end with each outcome. With
- * `outlastsSilence`, the current protocol applies, in which a job can survive while its requester is offline. Without
- * it, the protocol of release 0.5.0 applies.
- */
+/** Simulates 8-hour jobs whose requester is offline for 14 hours a day, and prints how many end with each outcome. */
 import { hash as digest } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { drawNight, type NightOptions } from '../../protocol/simulate/night-scenario.ts'
@@ -27,10 +23,8 @@ function countOutcomes(options: NightOptions): Record<string, number> {
   return counts
 }
 
-for (const outlastsSilence of [true, false]) {
-  for (const areFriends of [true, false]) {
-    const counts = countOutcomes({ hash, areFriends, outlastsSilence, hourMs: Number(values['hour-ms']) })
-    const label = `${areFriends ? 'friends' : 'strangers'}, ${outlastsSilence ? 'current rules' : 'rules of 0.5.0'}`
-    process.stdout.write(`${label}: ${JSON.stringify(counts)}\n`)
-  }
+for (const areFriends of [true, false]) {
+  const options = { hash, areFriends, outlastsSilence: true, hourMs: Number(values['hour-ms']) }
+  const counts = countOutcomes(options)
+  process.stdout.write(`${areFriends ? 'friends' : 'strangers'}: ${JSON.stringify(counts)}\n`)
 }

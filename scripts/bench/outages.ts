@@ -1,6 +1,6 @@
 /**
  * Simulates eight-hour jobs that cannot restart, on four providers behind NAT. Each provider's link drops for 10 to
- * 120 s, twice a day on average. Prints how the jobs end if the providers wait out outages, and if they do not.
+ * 120 s, twice a day on average. Prints how the jobs end.
  *
  * Usage: `node scripts/bench/outages.ts [--seeds 300] [--hour-ms 300000]`. To save CPU time, an hour lasts five
  * minutes by default. Outages and timeouts keep their length.
@@ -30,7 +30,6 @@ const GPU = { model: 'RTX-4090', vramMib: 24_576, units: 1, microPerGpuHour: 0 }
 const SCENARIO: Scenario = {
   name: 'outages',
   level: 'S',
-  revision: 'current',
   seed: 1,
   phases: { initMs: 0, transitionMs: 0, measureMs: END_MS },
   population: [
@@ -73,19 +72,8 @@ function linkChanges(seed: number): LinkChange[] {
   return changes.filter(({ atMs }) => atMs < END_MS).sort((a, b) => a.atMs - b.atMs)
 }
 
-/** With providers that list no features, a job has the timeouts of 0.6.0. */
-function dropFeatures(part: MachinesPart): void {
-  for (let node = 0; node < PROVIDERS; node++) {
-    const machine = part.machine(node)
-    const settings = { ...machine.settings, versions: { ...machine.settings.versions, features: [] } }
-    machine.input({ type: 'command', command: { type: 'setProvider', settings } })
-  }
-}
-
-function outcomeOf(seed: number, waits: boolean): string {
-  const part = new MachinesPart()
-  const run = new Run(SCENARIO, seed, { parts: [part] })
-  if (!waits) dropFeatures(part)
+function outcomeOf(seed: number): string {
+  const run = new Run(SCENARIO, seed, { parts: [new MachinesPart()] })
   for (const { atMs, node, isUp } of linkChanges(seed)) {
     run.advance(atMs)
     if (isUp) run.world.partitions.end(node)
@@ -97,12 +85,10 @@ function outcomeOf(seed: number, waits: boolean): string {
   return Object.keys(ends)[0] ?? 'unfinished'
 }
 
-for (const waits of [true, false]) {
-  const counts: Record<string, number> = {}
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const outcome = outcomeOf(seed, waits)
-    counts[outcome] = (counts[outcome] ?? 0) + 1
-    if (waits && outcome !== 'succeeded') console.log(`seed ${seed}: ${outcome}`)
-    if (seed % 50 === 0 || seed === SEEDS) console.log(waits ? 'current rules' : 'rules of 0.6.0', counts)
-  }
+const counts: Record<string, number> = {}
+for (let seed = 1; seed <= SEEDS; seed++) {
+  const outcome = outcomeOf(seed)
+  counts[outcome] = (counts[outcome] ?? 0) + 1
+  if (outcome !== 'succeeded') console.log(`seed ${seed}: ${outcome}`)
+  if (seed % 50 === 0 || seed === SEEDS) console.log(counts)
 }

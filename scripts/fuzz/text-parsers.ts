@@ -18,8 +18,8 @@ import { parseAmdStatic } from '../../node/machine/gpu/amd.ts'
 import { parseGpuRows } from '../../node/machine/gpu/nvidia-rows.ts'
 import { parseMigIds } from '../../node/machine/gpu/mig.ts'
 import { decodeText, TextFileError } from '../../node/core/disk/text-file.ts'
-import { readArrivals } from '../../testnet/experiment/arrivals.ts'
 import { readDistribution } from '../../testnet/experiment/fields.ts'
+import { readColumns } from '../../testnet/experiment/job-trace/columns.ts'
 import { readSchedule, ScheduleError } from '../../testnet/sim/churn/schedule-file.ts'
 import { readTrace, TraceError } from '../../testnet/sim/churn/trace.ts'
 import { InteropError, readInteropScript } from '../../testnet/sim/interop/script.ts'
@@ -224,11 +224,11 @@ export const TEXT_PARSERS: readonly Parser[] = [
     refuses: [ScheduleError]
   },
   {
-    name: 'arrivals',
+    name: 'job trace',
     samples: ['0\n1.5\n90\n', 'job;time\na;0\nb;1,5\n', '2026-01-03 10:00:00\n'],
-    words: ['\n', ';', 'time', '5', '#'],
+    words: ['\n', ';', 'time', '5', '#', '"'],
     maxBytes: FILE_BYTES,
-    parse: textParser((file) => readArrivals('x', file)),
+    parse: textParser((file) => readColumns('x', file, {})),
     maxMs: SIM_PARSER_MAX_MS,
     refuses: [UsageError]
   },

@@ -16,7 +16,7 @@ export function scenarioFile(t: ExecutionContext, yaml: string, files: Files = {
   return join(dir, 's.yaml')
 }
 
-/** A scenario of the current revision. */
-export function currentScenario(t: ExecutionContext, yaml: string, files: Files = {}, set: string[] = []) {
-  return readSingleScenario(scenarioFile(t, `revision: current\n${yaml}`, files), set)
+/** Writes a scenario, and reads it as a single run does. */
+export function scenarioOf(t: ExecutionContext, yaml: string, files: Files = {}, set: string[] = []) {
+  return readSingleScenario(scenarioFile(t, yaml, files), set)
 }

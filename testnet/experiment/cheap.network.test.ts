@@ -2,7 +2,7 @@ import test from 'ava'
 import type { LogLine } from '../../protocol/checker/checker.ts'
 import { createParts } from '../sim/parts.ts'
 import { simulate } from '../sim/run.ts'
-import { currentScenario } from './_scenario.ts'
+import { scenarioOf } from './_scenario.ts'
 
 const MARKET = `phases: {init: 2m, transition: 10s, measure: 4m}
 population:
@@ -17,12 +17,12 @@ for (const settings of [
   ['workload.jobs.bids=200']
 ])
   test(`jobs find the few cheap providers with ${settings.join(' and ')}`, async (t) => {
-    const { scenario } = currentScenario(t, MARKET, {}, settings)
+    const { scenario } = scenarioOf(t, MARKET, {}, settings)
     const leases: number[] = []
     const onLine = ({ event }: LogLine, node: number): void => {
       if (event === 'lease:granted') leases.push(node)
     }
-    const { violations } = await simulate(scenario, 1, { parts: createParts(scenario, undefined, { onLine }) })
+    const { violations } = await simulate(scenario, 1, { parts: createParts(scenario, { onLine }) })
     t.deepEqual(violations, [])
     const cheap = leases.filter((node) => node >= 190).length
     t.log(`${cheap} of ${leases.length} leases are cheap`)

@@ -9,7 +9,6 @@ import { estimate } from './estimate.ts'
 import type { SummaryCell } from './summary.ts'
 import { keyOf } from './table.ts'
 import { isCount } from '../sim/metrics/zeros.ts'
-import { hasMetric } from '../sim/edition.ts'
 
 /**
  * The difference in one statistic: the mean of B minus A over all pairs, with its 95 % Student's t confidence interval.
@@ -43,16 +42,20 @@ export interface CellDifference {
   rows: Difference[]
 }
 
-/** Compares two cells. @throws UsageError if they have no seed in common */
-export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
+/**
+ * Compares two cells.
+ * @param isSameCode whether one commit made both. Otherwise, a metric that a cell lacks may not have existed.
+ * @throws UsageError if they have no seed in common
+ */
+export function compareCells(a: SummaryCell, b: SummaryCell, isSameCode = true): CellDifference {
   const seeds = a.seeds.filter((seed) => b.seeds.includes(seed))
   if (seeds.length === 0)
     throw new UsageError('the two have no seed in common, so there are no pairs', 'run both with the same --seeds')
   const [rowsOfA, rowsOfB] = [a, b].map((cell) => new Map(cell.rows.map((row) => [keyOf(row), row])))
   const allRows = new Map([...a.rows, ...b.rows].map((row) => [keyOf(row), row]))
   const rows = [...allRows].flatMap(([key, row]): Difference[] => {
-    // Results of earlier editions lack their zeros, but also the metrics that were added since.
-    const missing = isCount(row) && hasMetric(1, row.metric) ? 0 : null
+    if (!isSameCode && !(rowsOfA?.has(key) && rowsOfB?.has(key))) return []
+    const missing = isCount(row) ? 0 : null
     const pairs = seeds.flatMap((seed): Array<[number, number]> => {
       const left = rowsOfA?.get(key)?.values[a.seeds.indexOf(seed)] ?? missing
       const right = rowsOfB?.get(key)?.values[b.seeds.indexOf(seed)] ?? missing

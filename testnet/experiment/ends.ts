@@ -1,7 +1,4 @@
-/**
- * Reports why jobs ended. This is printed next to the metrics table and kept out of `summary.json`, so that results
- * from version 0.1.0 can still be verified by their hash.
- */
+/** Reports why jobs ended. This is printed next to the metrics table, and saved in the manifest. */
 import { EndCause } from '../../protocol/messages/messages.ts'
 import type { RunOutcome } from './outcome.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { Purpose, Stream } from '../sim/math/random.ts'
-import { ascending, mean, quantile } from '../sim/math/statistics.ts'
+import { ascending, mean, meanInterval, quantile } from '../sim/math/statistics.ts'
 import { estimate, MIN_RUNS_FOR_INTERVAL } from './estimate.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
@@ -12,12 +12,12 @@ function manyRuns(latency: () => number): number[] {
 }
 
 /** Part of the experiments with so many runs whose interval has the true mean in it. */
-function coverage(all: readonly number[], runs: number, stream: Stream, leastRuns = MIN_RUNS_FOR_INTERVAL): number {
+function coverage(all: readonly number[], runs: number, stream: Stream): number {
   const truth = mean(all)
   const held = Array.from({ length: 4_000 }, () => {
     const values = Array.from({ length: runs }, () => all[stream.below(all.length)] as number)
-    const { low, high } = estimate(values, leastRuns)
-    return low !== null && high !== null && low <= truth && truth <= high ? 1 : 0
+    const { low, high } = meanInterval(values)
+    return low <= truth && truth <= high ? 1 : 0
   })
   return mean(held)
 }
@@ -35,7 +35,7 @@ test('intervals of a p95 over runs have the true mean in them nine times in ten,
     t.true(usual > 0.92 && usual < 0.98)
     t.true(worst > 0.88)
   }
-  t.true(coverage(jumping, 3, stream, 2) < 0.8)
+  t.true(coverage(jumping, 3, stream) < 0.8)
 })
 
 test('few runs have a range and no interval', (t) => {

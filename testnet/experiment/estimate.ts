@@ -23,10 +23,10 @@ export interface RunEstimate {
 }
 
 /** @param values must not be empty */
-export function estimate(values: readonly number[], minRuns = MIN_RUNS_FOR_INTERVAL): RunEstimate {
+export function estimate(values: readonly number[]): RunEstimate {
   const { value, low, high, n } = meanInterval(values)
   const range = { least: Math.min(...values), most: Math.max(...values) }
-  return n < minRuns ? { value, low: null, high: null, ...range, n } : { value, low, high, ...range, n }
+  return n < MIN_RUNS_FOR_INTERVAL ? { value, low: null, high: null, ...range, n } : { value, low, high, ...range, n }
 }
 
 /**

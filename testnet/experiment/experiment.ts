@@ -5,7 +5,6 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
-import { EDITION, type Edition } from '../sim/edition.ts'
 import { estimateMemory } from '../sim/memory.ts'
 import { createParts } from '../sim/parts.ts'
 import { measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
@@ -30,8 +29,6 @@ export interface Experiment {
   cells: ReadonlyArray<{ cell: Cell; scenario: Scenario; data: readonly DataFile[] }>
   seeds: readonly number[]
   workers: number
-  /** The version of the metric definitions. Default: the current one. */
-  edition?: Edition
   /** The shard of the runs to execute on this machine. Default: all runs. */
   part?: Part
 }
@@ -114,7 +111,7 @@ export async function runExperiment(
 
 /** The runs of an experiment or of its shard, in execution order. */
 export function tasksOf(
-  { read, cells, seeds, edition = EDITION, part = { number: 1, of: 1 } }: Experiment,
+  { read, cells, seeds, part = { number: 1, of: 1 } }: Experiment,
   schedulesTo?: string
 ): RunTask[] {
   const memoryBytes = process.availableMemory()
@@ -128,7 +125,6 @@ export function tasksOf(
         file: cell.file,
         folder: read.folder,
         memoryBytes,
-        edition,
         ...(rep === 0 ? { presenceOf: shownNodes(scenario).flat() } : {}),
         ...(schedulesTo === undefined ? {} : { scheduleTo: join(schedulesTo, `schedule-${cell.index}-${seed}.jsonl`) })
       })
@@ -139,11 +135,11 @@ export function tasksOf(
 
 /** Summarises the finished runs of an experiment. */
 export function resultOf(
-  { read, cells, seeds, edition = EDITION }: Experiment,
+  { read, cells, seeds }: Experiment,
   finished: readonly RunOutcome[],
   wallMs: number
 ): ExperimentResult {
-  const outcomes = (edition < 3 ? finished : withSameMetrics(finished))
+  const outcomes = withSameMetrics(finished)
     .map((outcome) => ({ ...outcome, rep: seeds.indexOf(outcome.seed) }))
     .toSorted((a, b) => a.cell - b.cell || a.rep - b.rep)
   const measurements = summarize(
@@ -151,27 +147,25 @@ export function resultOf(
     cells.map(({ cell }) => cell),
     outcomes,
     cells.length * seeds.length,
-    ({ index }) => cellMeasuredFromMs({ cells }, index),
-    edition
+    ({ index }) => cellMeasuredFromMs({ cells }, index)
   )
   const scenarios = cells.map(({ scenario }) => scenario)
-  const ofScenarios = edition < 3 ? [] : cells.flatMap(({ cell, scenario }) => scenarioWarnings(cell.file, scenario))
-  const warnings = [...new Set(ofScenarios), ...warningsOf(scenarios, measurements, outcomes, edition)]
+  const ofScenarios = cells.flatMap(({ cell, scenario }) => scenarioWarnings(cell.file, scenario))
+  const warnings = [...new Set(ofScenarios), ...warningsOf(scenarios, measurements, outcomes)]
   const summary = { ...measurements, warnings }
   return { summary, outcomes, wallMs }
 }
 
-/**
- * The contents of the deterministic result files, which are the same on every machine and in every repetition.
- * @param asReleased omits the columns that version 0.1.0 did not write, so that its results can be verified
- */
+/** The contents of the deterministic result files, which are the same on every machine and in every repetition. */
 export function resultTexts(
   { cells }: Pick<Experiment, 'cells'>,
-  { summary, outcomes }: ExperimentResult,
-  asReleased = false
+  { summary, outcomes }: ExperimentResult
 ): Record<string, string> {
-  const sweepCells = asReleased ? undefined : cells.map(({ cell }) => cell)
-  const lines = metricsCsvLines(outcomes, (cell) => cellMeasuredFromMs({ cells }, cell), sweepCells)
+  const lines = metricsCsvLines(
+    outcomes,
+    (cell) => cellMeasuredFromMs({ cells }, cell),
+    cells.map(({ cell }) => cell)
+  )
   const runsWithJobs = outcomes.flatMap(({ cell, seed, jobs }) =>
     jobs === undefined ? [] : { key: { cell, seed, ...cells[cell]?.cell.parameters }, jobs }
   )

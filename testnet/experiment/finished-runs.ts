@@ -8,7 +8,6 @@ import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmdirSync,
 import { join } from 'node:path'
 import { replaceFileSync } from '../../node/core/disk/replace-file.ts'
 import { CODE_FOLDER } from '../../node/core/installation.ts'
-import { EDITION } from '../sim/edition.ts'
 import { type Experiment, tasksOf } from './experiment.ts'
 import { canonicalSortedJson, currentCodeVersion } from './manifest.ts'
 import type { RunOutcome } from './outcome.ts'
@@ -36,7 +35,7 @@ export class FinishedRuns {
     this.#keys = new Map(
       cells.map(({ cell, data }) => [
         cell.index,
-        hash('sha256', canonicalSortedJson([code, EDITION, cell.file, data.map((file) => file.sha256)]))
+        hash('sha256', canonicalSortedJson([code, cell.file, data.map((file) => file.sha256)]))
       ])
     )
   }

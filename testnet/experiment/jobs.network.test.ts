@@ -1,11 +1,10 @@
-/** The job metrics of the current revision, against values that are computed in another way. */
+/** The job metrics, against values that are computed in another way. */
 import test, { type ExecutionContext } from 'ava'
 import type { LogLine } from '../../protocol/checker/checker.ts'
 import { EPOCH_AT } from '../sim/machines/times.ts'
 import { createParts } from '../sim/parts.ts'
 import { simulate } from '../sim/run.ts'
-import { currentScenario, scenarioFile } from './_scenario.ts'
-import { compareCells } from './difference.ts'
+import { scenarioOf, scenarioFile } from './_scenario.ts'
 import { planExperiment, resultTexts, runExperiment } from './experiment.ts'
 import { cellsOf, readScenario } from './read.ts'
 import { withSameMetrics } from '../sim/metrics/zeros.ts'
@@ -15,10 +14,10 @@ const sum = (values: number[]): number => values.reduce((total, value) => total 
 
 async function run(t: ExecutionContext, yaml: string, files = {}, set: string[] = []) {
   t.log(`seed ${seed}`)
-  const { scenario } = currentScenario(t, yaml, files, set)
+  const { scenario } = scenarioOf(t, yaml, files, set)
   const lines: Array<LogLine & { index: number }> = []
   const onLine = (line: LogLine, index: number) => lines.push({ ...line, t: line.t - EPOCH_AT, index })
-  const result = await simulate(scenario, seed, { parts: createParts(scenario, undefined, { onLine }) })
+  const result = await simulate(scenario, seed, { parts: createParts(scenario, { onLine }) })
   t.deepEqual(result.violations, [])
   return { ...result, ...result.metrics, events: (name: string) => lines.filter(({ event }) => event === name) }
 }
@@ -214,11 +213,6 @@ workload: {lookups: {every: 2h}}`
   t.is(row('node_hangs')?.value, 0)
   t.deepEqual(row('lookup_rpcs', 'n')?.values, row('lookups')?.values)
   t.is(resultTexts(experiment, result)['metrics.csv']!.match(/,node_crashes,/g)?.length, 8)
-  const older = (await runExperiment({ ...experiment, edition: 2 })).summary.cells[0]!
-  t.like(
-    compareCells(older, cell).rows.find(({ metric }) => metric === 'node_crashes'),
-    { a: sum(crashes) / 8, difference: 0, n: 8 }
-  )
 })
 
 test('jobs with totalGpus fill unequal providers, and count with all of their GPUs', async (t) => {
@@ -232,6 +226,6 @@ workload: {jobs: {every: 20s, totalGpus: 6, duration: 1m}}`
   const { events, ratios } = await run(t, yaml)
   t.deepEqual([...new Set(events('job:committed').map((line) => String(line['gpus'])))], ['4,1,1'])
   t.true(Number(ratios['utilization']) > 0.85 && Number(ratios['utilization']) <= 1, String(ratios['utilization']))
-  t.throws(() => currentScenario(t, yaml.replace('totalGpus: 6', 'totalGpus: 7')), { message: /offer 6 GPUs/ })
-  t.throws(() => currentScenario(t, yaml.replace('totalGpus', 'nodes: 2, totalGpus')), { message: /with nodes/ })
+  t.throws(() => scenarioOf(t, yaml.replace('totalGpus: 6', 'totalGpus: 7')), { message: /offer 6 GPUs/ })
+  t.throws(() => scenarioOf(t, yaml.replace('totalGpus', 'nodes: 2, totalGpus')), { message: /with nodes/ })
 })

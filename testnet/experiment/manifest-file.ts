@@ -2,11 +2,12 @@
 import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import * as z from 'zod'
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { Cell } from './cells.ts'
 import type { DataFile } from './files.ts'
 import { copyPath, withCopies } from './inputs.ts'
-import { folderOf, type Manifest, MANIFEST_FORMAT } from './manifest.ts'
+import { currentCodeVersion, folderOf, type Manifest, MANIFEST_FORMAT } from './manifest.ts'
 import type { ParsedScenario } from './read.ts'
 import { fieldPath } from './resolve.ts'
 import { ScenarioSchema } from './schema.ts'
@@ -39,7 +40,8 @@ export function readManifest(path: string): ManifestFile {
     if (checked.success)
       return { index: cell, parameters, file: hasCopies ? withCopies(checked.data, originalFolder) : checked.data }
     throw new UsageError(
-      `${file}: the scenario of cell ${cell} cannot be read by this version: ${checked.error.message}`
+      `${file}: the scenario of cell ${cell} cannot be read by this version: ${z.prettifyError(checked.error).replaceAll(/\s+/g, ' ')}`,
+      `check out commit ${manifest.code.commit}, which made it`
     )
   })
   const [first] = cells
@@ -51,6 +53,12 @@ export function readManifest(path: string): ManifestFile {
     path: hasCopies ? copyPath(each.path, originalFolder) : each.path
   }))
   return { manifest, folder: dirname(resolve(file)), read, cells, data }
+}
+
+/** A note for a result that another commit made, since only that commit is sure to repeat it. */
+export function otherCommitNote({ code: { commit } }: Manifest): string | undefined {
+  if (commit === currentCodeVersion().commit) return undefined
+  return `this result was made by commit ${commit}, and hashes hold for one commit: if they differ, check it out`
 }
 
 /** Returns one message for each data file that is missing or has changed since the manifest was written. */

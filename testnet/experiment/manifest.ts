@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import { cpus, totalmem } from 'node:os'
 import { join, relative, resolve } from 'node:path'
 import { CODE_FOLDER as ROOT, sourceOf } from '../../node/core/installation.ts'
-import { EDITION, type Edition } from '../sim/edition.ts'
 import type { Scenario } from '../sim/scenario/scenario.ts'
 import type { Cell, SweepValue } from './cells.ts'
 import type { DataFile } from './files.ts'
@@ -34,7 +33,7 @@ export interface ManifestRun {
   /** True if the run was stopped early. */
   partial: boolean
   violations: number
-  /** Job counts, keyed by end cause. Absent in manifests from version 0.1.0. */
+  /** Job counts, keyed by end cause. */
   ends?: Record<string, number>
   wallMs: number
   cpuMs: number
@@ -58,8 +57,6 @@ export interface ManifestCell {
  */
 export interface Manifest {
   format: typeof MANIFEST_FORMAT
-  /** The version of the metric definitions. Absent means 1. */
-  edition?: Edition
   name: string
   partial: boolean
   createdAt: string
@@ -68,7 +65,7 @@ export interface Manifest {
   machine: { node: string; v8: string; platform: string; cpu: string; cores: number; memoryBytes: number }
   /**
    * Paths inside the project are relative to its root. `copy` is the directory next to this file that holds copies of
-   * the scenario's inputs. It is absent if there are no inputs, and in older manifests.
+   * the scenario's inputs. It is absent if none were copied.
    */
   scenario: { path: string; folder: string; copy?: string }
   seeds: number[]
@@ -101,7 +98,6 @@ export function makeManifest(parts: ManifestParts): Manifest {
   const data = new Map(cells.flatMap((each) => each.data.map((file) => [file.path, file] as const)))
   return {
     format: MANIFEST_FORMAT,
-    edition: EDITION,
     name,
     partial,
     createdAt: new Date().toISOString(),
@@ -145,11 +141,6 @@ export function makeManifest(parts: ManifestParts): Manifest {
     },
     results
   }
-}
-
-/** The version of the metric definitions that a result used. */
-export function editionOf({ edition = 1 }: Pick<Manifest, 'edition'>): Edition {
-  return edition
 }
 
 /** JSON with sorted keys, so that equal values have equal hashes. */

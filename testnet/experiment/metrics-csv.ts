@@ -4,26 +4,22 @@ import type { RunOutcome } from './outcome.ts'
 import { runValues } from './summary.ts'
 
 /**
- * The leading columns, which are the only ones in released versions. `cell` is the index of the sweep's parameter
- * combination, and `rep` that of the replication. `t` is seconds since the run began, and is empty for values that
- * cover the entire run.
+ * The leading columns. `cell` is the index of the sweep's parameter combination, and `rep` that of the replication. `t`
+ * is seconds since the run began, and is empty for values that cover the entire run.
  */
-const HEADER = 'cell,rep,t,metric,value'
+const HEADER = 'cell,rep,t,metric,value,seed'
 
-/**
- * Yields the header and all rows. A distribution's values are named `name.statistic`.
- * @param cells if given, adds columns for the seed and the swept values
- */
+/** Yields the header and all rows, with a column for each swept field. A distribution's values are `name.statistic`. */
 export function* metricsCsvLines(
   outcomes: readonly RunOutcome[],
   measuredFromMs: (cell: number) => number,
-  cells?: ReadonlyArray<Pick<Cell, 'parameters'>>
+  cells: ReadonlyArray<Pick<Cell, 'parameters'>>
 ): Generator<string> {
-  const fields = Object.keys(cells?.[0]?.parameters ?? {})
-  yield cells === undefined ? HEADER : [HEADER, 'seed', ...fields.map(quoteCsv)].join()
+  const fields = Object.keys(cells[0]?.parameters ?? {})
+  yield [HEADER, ...fields.map(quoteCsv)].join()
   for (const { cell, rep, seed, metrics } of outcomes) {
-    const sweptValues = fields.map((field) => quoteCsv(String(cells?.[cell]?.parameters[field] ?? '')))
-    const extraColumns = cells === undefined ? '' : `,${[seed, ...sweptValues].join()}`
+    const sweptValues = fields.map((field) => quoteCsv(String(cells[cell]?.parameters[field] ?? '')))
+    const extraColumns = `,${[seed, ...sweptValues].join()}`
     const withoutSeries = { ...metrics, series: {} }
     for (const { metric, statistic, value } of runValues(withoutSeries, measuredFromMs(cell)))
       yield `${cell},${rep},,${quoteCsv(statistic === 'value' ? metric : `${metric}.${statistic}`)},${value}${extraColumns}`

@@ -1,6 +1,5 @@
 /** Tasks and outcomes of single runs, as plain data: they are sent between threads and written to files. */
 import type { Violation } from '../../protocol/checker/checker.ts'
-import type { Edition } from '../sim/edition.ts'
 import type { MetricValues } from '../sim/metrics/values.ts'
 import type { ScenarioFile } from './schema.ts'
 import type { JobRow } from '../sim/workload/job-row.ts'
@@ -16,8 +15,6 @@ export interface RunTask {
   folder: string
   /** The run's memory limit. Default: the machine's free memory. */
   memoryBytes?: number
-  /** The version of the metric definitions. Default: the current one. */
-  edition?: Edition
   /** Ends the run at this virtual time. */
   untilMs?: number
   /** File to which the churn schedule is written. */

@@ -214,7 +214,10 @@ test('traces, matrices and arrivals are read relative to the scenario, and mista
   file('0 100\n# a remark\n80 0\n', 'rtt.txt')
   file('1\n2.5\n', 'jobs.txt')
   const jobs = '{trace: jobs.txt, duration: 1h}'
-  const text = small('churn: trace:trace.csv\nnetwork: {latency: {type: matrix, file: rtt.txt, of: rtt}}', '2')
+  const text = small(
+    'churn: trace:trace.csv\nnetwork: {latency: {type: matrix, file: rtt.txt, of: rtt}}',
+    '[{class: gpu, count: 2, gpu: "A100:80GB:1"}]'
+  )
   const scenario = resolved(text.replace('{lookups: {every: 5 min}}', `{jobs: ${jobs}}`))
   t.is(scenario.churn[0]?.type, 'trace')
   t.deepEqual(scenario.network.latency, {
@@ -225,7 +228,10 @@ test('traces, matrices and arrivals are read relative to the scenario, and mista
       [40, 0]
     ]
   })
-  t.deepEqual(scenario.workload.jobs?.atMs, [1000, 2500])
+  t.deepEqual(
+    scenario.workload.jobs?.trace?.jobs.map(({ atMs }) => atMs),
+    [1000, 2500]
+  )
   file('a,0,10\na,5,20\n', 'overlap.csv')
   t.throws(() => resolved(small('churn: trace:overlap.csv')), {
     message: /overlap\.csv, line 2: node a: this time overlaps that of line 1/

@@ -45,7 +45,6 @@ export function resolveScenario(
   folder: string,
   locate: LocateField
 ): { scenario: sim.Scenario; files: Files } {
-  checkRevision(file, locate)
   const files = new Files(folder)
   const { init = '0ms', transition = '0ms', measure } = file.phases
   const churn = new ChurnList(files)
@@ -54,7 +53,6 @@ export function resolveScenario(
   const scenario: sim.Scenario = {
     name: file.name,
     level: file.level ?? 'S',
-    ...withoutUndefined({ revision: file.revision }),
     seed: file.seed ?? 1,
     phases: { initMs: timeMs(init), transitionMs: timeMs(transition), measureMs: timeMs(measure) },
     population: classes.map((each, index) => {
@@ -83,22 +81,6 @@ export function resolveScenario(
   // A job trace is fitted to the population and the phases.
   scenario.workload = workloadSpec(file.workload, scenario, files, locate)
   return { scenario, files }
-}
-
-/** Refuses the settings that earlier revisions do not have. */
-function checkRevision({ revision, network, workload: { jobs } }: ScenarioFile, locate: LocateField): void {
-  if (revision !== undefined) return
-  const hasWholeTrace = typeof jobs?.trace === 'object' || (jobs?.trace !== undefined && jobs.duration === undefined)
-  const key = hasWholeTrace
-    ? 'trace'
-    : (['gpus', 'totalGpus', 'wait', 'ray', 'discovery', 'scheduler', 'prefer', 'bids'] as const).find(
-        (each) => jobs?.[each] !== undefined
-      )
-  if (key === undefined && network?.private === undefined) return
-  throw new UsageError(
-    `${locate(key === undefined ? ['network', 'private'] : ['workload', 'jobs', key])}: this needs the current revision`,
-    'add `revision: current`, or pass --set revision=current'
-  )
 }
 
 function classesOf({ population }: ScenarioFile): NodeClassFile[] {

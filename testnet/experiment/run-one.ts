@@ -17,9 +17,8 @@ import { simulate } from '../sim/run.ts'
  */
 export async function runOne(task: RunTask, options: SimulateOptions = {}): Promise<RunOutcome> {
   const { scenario } = resolveScenario(task.file, task.folder, fieldPath)
-  const { memoryBytes, untilMs, edition } = task
+  const { memoryBytes, untilMs } = task
   const limits = {
-    ...(edition === undefined ? {} : { edition }),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
     ...(untilMs === undefined ? {} : { untilMs })
   }

@@ -106,6 +106,31 @@ test.serial('cells of a sweep have the same churn for each seed, and `compare` s
   t.regex(alone.err, /has no sweep, and there is no --param/)
 })
 
+test.serial(
+  'results of earlier releases can be compared, and `verify` names the commit that repeats them',
+  async (t) => {
+    // Their summaries are shortened to three metrics.
+    const [plain = '', withCalls = ''] = ['plain', 'with-calls'].map((name) =>
+      join(import.meta.dirname, 'released', name)
+    )
+    for (const old of [plain, withCalls]) {
+      const { commit } = json<Manifest>(join(old, 'manifest.json')).code
+      const compared = await sim(['compare', old, 'swept', '--cell-b', '0', '--json'])
+      t.is(compared.code, 0, compared.err)
+      t.true(compared.err.includes(`A is from commit ${commit}`), compared.err)
+      const [{ rows }] = JSON.parse(compared.out) as [{ rows: Array<{ metric: string }> }]
+      t.deepEqual(
+        rows.map(({ metric }) => metric),
+        ['node_crashes'],
+        'what one of them lacks is not taken for zero'
+      )
+      const verified = await sim(['verify', old])
+      t.is(verified.code, old === plain ? 1 : 2)
+      t.true(verified.err.includes(`commit ${commit}`), verified.err)
+    }
+  }
+)
+
 test.serial('`replay` shows what one node did, and its run has the same trace hash', async (t) => {
   const replayed = await sim(['replay', 'swept', '--node', '3', '--cell', '1', '--json', '--limit', '5'])
   t.is(replayed.code, 0, replayed.err)

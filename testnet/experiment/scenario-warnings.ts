@@ -1,6 +1,5 @@
-/** Warnings that follow from a scenario alone: it is outdated, or a part of it has no effect. */
+/** Warnings that follow from a scenario alone: its job trace was changed, or a part of it has no effect. */
 import { createParts } from '../sim/parts.ts'
-import { isCurrent } from '../sim/scenario/revision.ts'
 import { nodeCount, type Scenario, type TracedJob } from '../sim/scenario/scenario.ts'
 import { providersWith } from './job-trace/read.ts'
 import type { ScenarioFile } from './schema.ts'
@@ -15,16 +14,7 @@ export function scenarioWarnings(file: ScenarioFile, scenario: Scenario): string
       return applies && names.length > 0 ? `${names.join(', ')}: ${reason}` : []
     }
   )
-  return [...outdatedWarnings(scenario), ...traceWarnings(scenario), ...unused]
-}
-
-function outdatedWarnings(scenario: Scenario): string[] {
-  const { jobs } = scenario.workload
-  if (jobs === undefined || isCurrent(scenario)) return []
-  const traceNote = jobs.atMs === undefined ? '' : ', and reads no column of its job trace but the arrival times'
-  return [
-    `this scenario is outdated: it runs the protocol of release ${jobs.calls === true ? '0.3' : '0.2'}${traceNote}; add \`revision: current\` to it, or pass --set revision=current`
-  ]
+  return [...traceWarnings(scenario), ...unused]
 }
 
 function traceWarnings(scenario: Scenario): readonly string[] {
@@ -86,11 +76,6 @@ function jobRules({ workload: { jobs }, ...file }: ScenarioFile, scenario: Scena
     'minNodes below 100%': (minNodesPart > 0 && minNodesPart < 1) || undefined
   }
   return [
-    [
-      isCurrent(scenario),
-      { 'workload.jobs.calls': jobs.calls },
-      'no effect, since the current revision always has queues'
-    ],
     [isTraced('durationMs'), { 'workload.jobs.duration': jobs.duration }, 'replaced by the job trace'],
     [isTraced('nodes'), { 'workload.jobs.nodes': jobs.nodes }, 'replaced by the job trace'],
     [isTraced('gpus'), { 'workload.jobs.gpus': jobs.gpus }, 'replaced by the job trace'],

@@ -76,7 +76,7 @@ const nodeClass = map({
     .union([oneOf([...NATS, 'relay']), natMix], { error: NAT_HINT })
     .optional()
     .describe(
-      'The router in front of the nodes. easy: it can be punched; hard: it shows every peer another port; blocked: it lets no UDP out; relay: older name of easy. Default: public, which is none.'
+      'The router in front of the nodes. easy: it can be punched; hard: it shows every peer another port; blocked: it lets no UDP out; relay: the same as easy. Default: public, which is none.'
     ),
   relays: z
     .union([rate(), z.literal('none')], { error: 'a rate like 20Mbit, or none' })
@@ -296,10 +296,6 @@ const workload = map({
       .describe(
         'Data that the members of a job exchange in a ring, over the bandwidth of their class. The program waits for it. Default: none.'
       ),
-    calls: z
-      .boolean()
-      .optional()
-      .describe('Without a revision: providers keep queues, as in release 0.3. Default: false.'),
     speeds: speeds
       .optional()
       .describe('How fast programs are on each GPU and at each provider. Default: equally fast everywhere.')
@@ -391,11 +387,14 @@ export const ScenarioSchema = map({
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, { error: NAME_HINT })
     .describe('Names the experiment.'),
   description: z.string().optional().describe('What the experiment is for. It is shown in the report.'),
-  revision: oneOf(['current'])
+  // Scenario files that people have saved contain this field. It has no effect.
+  revision: z
+    .literal('current', {
+      error:
+        'no revision: remove the field, or check out the commit in the manifest.json of the result that you want to repeat'
+    })
     .optional()
-    .describe(
-      'Runs the protocol that nodes run. Default: that of release 0.2, so that older scenarios keep their results.'
-    ),
+    .meta({ deprecated: true }),
   level: oneOf(['S', 'R', 'T'])
     .optional()
     .describe(

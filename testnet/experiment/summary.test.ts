@@ -73,19 +73,11 @@ test("means have Student's t interval over runs, and means of series are those o
   t.like(made, { partial: false, runs: { planned: 6, finished: 6 }, events: 30 })
 })
 
-test('fewer than six runs show their range and no interval, except in results of the first edition', (t) => {
+test('fewer than six runs show their range and no interval', (t) => {
   const outcomes = [10, 12, 14].map((value, rep) => outcome(rep, value, 1))
   const latency = row(summary(outcomes), 'lookup_latency', 'mean')
   t.like(latency, { value: 12, low: null, high: null, least: 10, most: 14 })
   t.is(latency && withInterval(latency), '12 (10 to 14)')
-  const old = row(
-    summarize({ name: 'x' }, [cell], outcomes, 3, () => 1000, 1),
-    'lookup_latency',
-    'mean'
-  )
-  // Standard deviation 2, t = 4.303: 4.303 * 2 / sqrt(3) = 4.969.
-  t.true(Math.abs((old?.high ?? 0) - 12 - 4.9687) < 1e-3)
-  t.deepEqual(Object.keys(old ?? {}), ['metric', 'statistic', 'unit', 'value', 'low', 'high', 'n', 'values'])
 })
 
 test('a ratio that is 1 in all runs has a bound that follows from the number of trials', (t) => {
@@ -117,13 +109,13 @@ test('missing and stopped runs make a summary partial', (t) => {
 })
 
 test('metrics.csv has a line for every value, and only values of series have a time', (t) => {
-  const lines = [...metricsCsvLines([outcome(1, 10, 0.5)], () => 1000)]
-  t.is(lines[0], 'cell,rep,t,metric,value')
-  t.true(lines.includes('0,1,,lookup_success,0.5'))
-  t.true(lines.includes('0,1,,lookup_latency.p95,10'))
-  t.true(lines.includes('0,1,2,nodes_online,5'))
+  const lines = [...metricsCsvLines([outcome(1, 10, 0.5)], () => 1000, [])]
+  t.is(lines[0], 'cell,rep,t,metric,value,seed')
+  t.true(lines.includes('0,1,,lookup_success,0.5,8'))
+  t.true(lines.includes('0,1,,lookup_latency.p95,10,8'))
+  t.true(lines.includes('0,1,2,nodes_online,5,8'))
   t.false(lines.some((line) => line.includes('nodes_online.')))
-  t.true(lines.every((line) => line.split(',').length === 5))
+  t.true(lines.every((line) => line.split(',').length === 6))
 })
 
 test('metrics.csv says the seed and the swept values of each line', (t) => {

@@ -7,7 +7,6 @@ import type { Violation } from '../../protocol/checker/checker.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'
 import { scalarsOf, STATISTICS } from '../sim/metrics/scalars.ts'
 import type { MetricValues, Scalar } from '../sim/metrics/values.ts'
-import { EDITION, type Edition } from '../sim/edition.ts'
 import type { Cell, SweepValue } from './cells.ts'
 import { ruleOfThreeBound, estimate, type RunEstimate } from './estimate.ts'
 import type { RunOutcome } from './outcome.ts'
@@ -16,10 +15,8 @@ import { parseFraction } from './units.ts'
 
 export const SUMMARY_FORMAT = 'swarm-sim-summary/1'
 
-/**
- * One statistic of a cell across its runs. Results with version 1 of the metric definitions (edition 1) have no range.
- */
-export interface SummaryRow extends Omit<RunEstimate, 'least' | 'most'>, Partial<Pick<RunEstimate, 'least' | 'most'>> {
+/** One statistic of a cell across its runs. */
+export interface SummaryRow extends RunEstimate {
   metric: string
   statistic: string
   unit: string
@@ -105,8 +102,7 @@ export function summarize(
   cells: readonly Cell[],
   outcomes: readonly RunOutcome[],
   planned: number,
-  measuredFromMs: (cell: Cell) => number,
-  edition = EDITION
+  measuredFromMs: (cell: Cell) => number
 ): Measurements {
   const stopped = outcomes.some(({ partial }) => partial)
   return {
@@ -128,14 +124,14 @@ export function summarize(
           cell: cell.index,
           parameters: cell.parameters,
           seeds,
-          rows: rowsOf(cellOutcomes, measuredFromMs(cell), edition)
+          rows: rowsOf(cellOutcomes, measuredFromMs(cell))
         }
       ]
     })
   }
 }
 
-function rowsOf(outcomes: readonly RunOutcome[], measuredFromMs: number, edition: Edition): SummaryRow[] {
+function rowsOf(outcomes: readonly RunOutcome[], measuredFromMs: number): SummaryRow[] {
   const rowsByKey = new Map<string, Pick<SummaryRow, 'metric' | 'statistic' | 'unit' | 'values'>>()
   for (const [index, { metrics }] of outcomes.entries()) {
     for (const { metric, statistic, unit, value } of runValues(metrics, measuredFromMs)) {
@@ -147,9 +143,7 @@ function rowsOf(outcomes: readonly RunOutcome[], measuredFromMs: number, edition
   }
   const runs = outcomes.map(({ metrics }) => metrics)
   return [...rowsByKey.values()]
-    .map((row) =>
-      edition === 1 ? toFirstEditionRow(row) : withEstimate(row, edition >= 3 && isRatioOfTimes(row.metric) ? [] : runs)
-    )
+    .map((row) => withEstimate(row, isRatioOfTimes(row.metric) ? [] : runs))
     .sort(compareRows)
 }
 
@@ -165,23 +159,6 @@ function withEstimate(
   const estimated = estimate(values.filter((one) => one !== null))
   const bound = estimated.least === estimated.most ? ruleOfThreeBound(metric, estimated.value, runs) : undefined
   return { metric, statistic, unit, ...estimated, ...(bound === undefined ? {} : { bound }), values }
-}
-
-/**
- * Builds a row in the format of edition 1, with an interval for two or more runs and no range. The field order matters
- * too.
- */
-function toFirstEditionRow({
-  metric,
-  statistic,
-  unit,
-  values
-}: Pick<SummaryRow, 'metric' | 'statistic' | 'unit' | 'values'>): SummaryRow {
-  const { value, low, high, n } = estimate(
-    values.filter((one) => one !== null),
-    2
-  )
-  return { metric, statistic, unit, value, low, high, n, values }
 }
 
 /** Sorts rows by kind of metric, ratios first and counters last, then by name, then by statistic. */

@@ -42,8 +42,7 @@ export function withInterval({
   if (bound !== undefined)
     return `${meanText} (${value === 0 ? `< ${formatNumber(bound)}` : `> ${formatOneMinus(bound)}`})`
   if (least === most && least !== undefined) return meanText
-  if (low === null || high === null)
-    return least === undefined ? meanText : `${meanText} (${formatNumber(least)} to ${formatNumber(most ?? null)})`
+  if (low === null || high === null) return `${meanText} (${formatNumber(least)} to ${formatNumber(most)})`
   return `${meanText} ± ${formatNumber((high - low) / 2)}`
 }
 

@@ -4,7 +4,6 @@
 format: swarm-scenario/1
 name: first
 description: What this experiment is for. It is shown at the top of the report.
-revision: current       # the protocol that nodes run
 
 seed: 1                 # of the first replication; the next ones count up from it
 replications: 3         # number of runs if there is no --seeds

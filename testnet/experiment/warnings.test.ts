@@ -21,7 +21,6 @@ test('jobs that are longer than the time before the measured phase give a warnin
   t.regex(warning, /^job_time and job_restarts .* up to 6 h, .* after 20 min; set phases\.transition to 350m/)
   t.is(longJobsWarning(withJobs(350 * MINUTE, 'lognormal')), undefined)
   t.is(longJobsWarning(withJobs(10 * MINUTE, 'constant')), undefined, 'none is short if all are equal')
-  t.regex(longJobsWarning(withJobs(10 * MINUTE, 'constant'), 1) ?? '', /up to 1 h, .* to 50m/)
   t.is(longJobsWarning(testScenario(3)), undefined)
 })
 

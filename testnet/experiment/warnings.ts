@@ -1,10 +1,5 @@
-/**
- * Warnings about results that could be misread: metrics without a value, and values that reflect only short jobs. Do
- * not change their text: it is part of summary.json, whose hash `sim verify` compares, so old results would no longer
- * verify.
- */
+/** Warnings about results that could be misread: metrics without a value, and values that reflect only short jobs. */
 import { formatSpan } from './format.ts'
-import { EDITION } from '../sim/edition.ts'
 import { durationMs, measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
 import type { RunOutcome } from './outcome.ts'
 import { type Measurements, unmeasuredSeries } from './summary.ts'
@@ -14,22 +9,18 @@ import type { JobRow } from '../sim/workload/job-row.ts'
 const LONGEST_JOB_FACTOR = 6
 const MAX_MISSING_PERCENT = 5
 
-/**
- * The warnings for all scenarios of a sweep, without duplicates.
- * @param edition the version of the metric definitions
- */
+/** The warnings for all scenarios of a sweep, without duplicates. */
 export function warningsOf(
   scenarios: readonly Scenario[],
   measurements: Measurements,
-  outcomes: readonly RunOutcome[],
-  edition = EDITION
+  outcomes: readonly RunOutcome[]
 ): string[] {
   if (measurements.runs.finished === 0) return []
   const runs = measurements.cells.reduce((most, { seeds }) => Math.max(most, seeds.length), 0)
   const warnings = [
     unmeasuredWarning(scenarios, measurements, outcomes),
-    ...(edition < 3 ? [] : unfinishedWarnings(scenarios, outcomes)),
-    ...scenarios.map((scenario) => longJobsWarning(scenario, edition)),
+    ...unfinishedWarnings(scenarios, outcomes),
+    ...scenarios.map(longJobsWarning),
     ...scenarios.flatMap((scenario) => shortTraceWarnings(scenario, runs))
   ]
   return [...new Set(warnings.filter((text) => text !== undefined))]
@@ -98,12 +89,12 @@ export function shortTraceWarnings(scenario: Scenario, runs: number): string[] {
  * of length L cannot end before time L. The warning appears if this excludes the longest jobs for more than a quarter
  * of the measured phase. There is no such bias if all jobs have the same length.
  */
-export function longJobsWarning(scenario: Scenario, edition = EDITION): string | undefined {
+export function longJobsWarning(scenario: Scenario): string | undefined {
   const { phases, workload } = scenario
   if (workload.jobs === undefined) return undefined
   const { meanMs, shape } = workload.jobs.durationMs
-  if (shape === 'constant' && edition > 1) return undefined
-  const longestMs = shape === 'constant' ? meanMs : LONGEST_JOB_FACTOR * meanMs
+  if (shape === 'constant') return undefined
+  const longestMs = LONGEST_JOB_FACTOR * meanMs
   const measureStartMs = measuredFromMs(scenario)
   if (longestMs <= measureStartMs + phases.measureMs / 4) return undefined
   const transition = `${Math.ceil((longestMs - phases.initMs) / 60_000)}m`

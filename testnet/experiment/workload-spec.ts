@@ -2,11 +2,9 @@
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { FieldPath } from '../../node/core/text/schema-fields.ts'
 import { type WorkloadSpec, durationMs, type Scenario } from '../sim/scenario/scenario.ts'
-import { readArrivals } from './arrivals.ts'
 import type { Files } from './files.ts'
 import type { WorkloadFile } from './schema.ts'
 import { parseFraction, sizeBytes, timeMs, timeOrNeverMs } from './units.ts'
-import { isCurrent } from '../sim/scenario/revision.ts'
 import type { JobsSpec } from '../sim/workload/jobs.ts'
 import { readJobTrace } from './job-trace/read.ts'
 
@@ -17,7 +15,7 @@ type JobsFile = NonNullable<WorkloadFile['jobs']>
 
 /**
  * Resolves a `workload` field.
- * @throws UsageError if a node range or an arrival trace is invalid
+ * @throws UsageError if a node range or a job trace is invalid
  */
 export function workloadSpec(
   config: WorkloadFile,
@@ -38,7 +36,7 @@ export function workloadSpec(
           jobs: {
             ...jobsSpec(jobs, locate),
             ...traceSpec(jobs, scenario, files, locate),
-            ...(isCurrent(scenario) && currentSpec(jobs, scenario))
+            ...placementSpec(jobs, scenario)
           }
         })
   }
@@ -61,11 +59,11 @@ function recordsSpec({
 }
 
 /**
- * `exchange` is data that a job's members send each other. With `calls`, busy providers queue requesters and notify
- * them in order. `minNodesPart` is the fraction of its nodes that a job needs to keep running.
+ * `exchange` is data that a job's members send each other. `minNodesPart` is the fraction of its nodes that a job
+ * needs to keep running.
  */
 function jobsSpec(config: JobsFile, locate: (path: FieldPath) => string): NonNullable<WorkloadSpec['jobs']> {
-  const { every, nodes = 1, duration = '1ms', minNodes = 1, checkpoint, speeds, exchange, calls } = config
+  const { every, nodes = 1, duration = '1ms', minNodes = 1, checkpoint, speeds, exchange } = config
   const range = typeof nodes === 'number' ? { least: nodes, most: nodes } : nodes
   if (range.most < range.least)
     throw new UsageError(
@@ -83,7 +81,6 @@ function jobsSpec(config: JobsFile, locate: (path: FieldPath) => string): NonNul
     ...(exchange === undefined
       ? {}
       : { exchange: { bytes: sizeBytes(exchange.size), everyMs: timeMs(exchange.every) } }),
-    ...(calls === undefined ? {} : { calls }),
     ...(speeds === undefined
       ? {}
       : {
@@ -96,8 +93,8 @@ function jobsSpec(config: JobsFile, locate: (path: FieldPath) => string): NonNul
   }
 }
 
-/** The settings that only the current revision has. */
-function currentSpec(
+/** What jobs ask for, and how they are placed. */
+function placementSpec(
   { gpus, totalGpus, wait, prefer, bids, ray = true, discovery = 'kademlia', scheduler = 'swarm' }: JobsFile,
   scenario: Scenario
 ): Partial<JobsSpec> {
@@ -119,7 +116,7 @@ function traceSpec(
   scenario: Scenario,
   files: Files,
   locate: (path: FieldPath) => string
-): Pick<JobsSpec, 'atMs' | 'trace'> {
+): Pick<JobsSpec, 'trace'> {
   if (config.trace === undefined) return {}
   const {
     file,
@@ -130,7 +127,6 @@ function traceSpec(
   } = typeof config.trace === 'string' ? { file: config.trace } : config.trace
   const location = locate(['workload', 'jobs', 'trace'])
   const text = files.text(file, location)
-  if (!isCurrent(scenario)) return { atMs: readArrivals(file, text) }
   const trace = readJobTrace(file, text, {
     ...scenario,
     ...notation,

@@ -7,7 +7,7 @@ import { NO_RAY } from '../../protocol/fit/versions.ts'
 import type { NodePlan, TestnetOptions } from '../local/plan.ts'
 import { Testnet, type UpProgress } from '../local/testnet.ts'
 import type { NodeClass, Scenario } from '../sim/scenario/scenario.ts'
-import { type JobPlan, MAX_TERM_MS, currentSpecOf } from '../sim/workload/jobs.ts'
+import { type JobPlan, MAX_TERM_MS, specOf } from '../sim/workload/jobs.ts'
 
 export type TestnetMode = Pick<TestnetOptions, 'isLoopback' | 'sandbox'>
 
@@ -74,7 +74,7 @@ function providerSettings(gpu: NodeClass['gpu']): Record<string, string> {
 
 /** Submits a program that sleeps for the job's duration. */
 async function submit(testnet: Testnet, node: NodePlan, plan: JobPlan, ray: string): Promise<string> {
-  const { nodes, minNodes, totalGpus, gpus, memoryMib, durationMs, termMs } = currentSpecOf(plan).needs
+  const { nodes, minNodes, totalGpus, gpus, memoryMib, durationMs, termMs } = specOf(plan).needs
   const anyProvider = { cpus: 0, region: '', maxPriceMicroPerGpuHour: 0, acceptClaimed: true, python: '' }
   const dir = join(testnet.dir, '..', 'program')
   mkdirSync(dir, { recursive: true })

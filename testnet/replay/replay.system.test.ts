@@ -7,8 +7,7 @@ import { NEEDS, test } from '../local/_stage.ts'
 import type { Comparison } from './compare.ts'
 
 /** With this seed, the partition separates one provider from the other nodes. */
-const SCENARIO = `revision: current
-seed: 1
+const SCENARIO = `seed: 1
 phases: {measure: 110s}
 population: [{class: user, count: 1}, {class: gpu, count: 2, gpu: "A100:80GB:3", bandwidth: 1Gbit}]
 network: {private: true}

@@ -1,6 +1,5 @@
 /** Reduces a scenario to what a testnet can replay. The simulator runs the same reduced scenario, so that both compare. */
 import { UsageError } from '../../node/app/command/errors.ts'
-import { isCurrent } from '../sim/scenario/revision.ts'
 import { nodeCount, type Scenario, UNCONSTRAINED_NODE } from '../sim/scenario/scenario.ts'
 
 /** About what a node with a small job needs. */
@@ -59,11 +58,6 @@ export function replayable(scenario: Scenario, canPartition: boolean): { scenari
 }
 
 function checkReplayable(scenario: Scenario): void {
-  if (!isCurrent(scenario))
-    throw new UsageError(
-      'real nodes run only the current revision',
-      'add `revision: current`, or pass --set revision=current'
-    )
   if (scenario.workload.jobs?.central !== undefined)
     throw new UsageError('real nodes have no central scheduler', 'pass --set workload.jobs.scheduler=swarm')
   const maxNodes = Math.floor(process.availableMemory() / NODE_BYTES)

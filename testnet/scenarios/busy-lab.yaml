@@ -4,7 +4,6 @@
 format: swarm-scenario/1
 name: busy-lab
 description: A sweep, a job on two machines and short jobs compete for four GPUs.
-revision: current
 phases: { measure: 1h }
 population:
   - { class: server, count: 2, gpu: "A100:80GB:2" }

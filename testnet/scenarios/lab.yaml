@@ -2,7 +2,6 @@
 format: swarm-scenario/1
 name: lab
 description: Six people share the 16 GPUs of a private network. Two central schedulers get the same jobs.
-revision: current
 phases: { transition: 30m, measure: 2h }
 population:
   - { class: server, count: 4, gpu: "A100:80GB:4" }

@@ -4,7 +4,6 @@
 format: swarm-scenario/1
 name: testnet
 description: Four jobs on two providers each. One provider crashes, and another hangs.
-revision: current
 phases: { measure: 5m }
 population:
   - { class: provider, count: 10, gpu: "A100:80GB:1", churn: "schedule:testnet-churn.jsonl" }

@@ -3,7 +3,6 @@
 format: swarm-scenario/1
 name: wire
 description: Twenty nodes with a backlog. Seventeen jobs run, and three wait.
-revision: current
 phases: { transition: 2m, measure: 3m }
 population:
   - { class: provider, count: 17, gpu: "A100:80GB:1" }

@@ -1,4 +1,4 @@
-/** How the current revision treats silent, dead and lost members. */
+/** How the protocol treats silent, dead and lost members. */
 import test from 'ava'
 import type { LogLine } from '../../protocol/checker/checker.ts'
 import { testScenario } from './_world.ts'
@@ -24,7 +24,6 @@ interface Case {
 function play({ victim, steps, jobs, providers = 3 }: Case, notesHeartbeats = true) {
   const durationMs = { meanMs: 8 * MINUTE, shape: 'constant' } as const
   const scenario = testScenario(0, {
-    revision: 'current',
     phases: { initMs: 0, transitionMs: 0, measureMs: END_MS },
     population: [
       { ...UNCONSTRAINED_NODE, name: 'provider', count: providers, gpu: GPU },

@@ -1,6 +1,5 @@
 /** Creates the simulator components (parts) that a scenario's workload, adversaries and modules need. */
 import { CentralPart } from './central/part.ts'
-import { EDITION } from './edition.ts'
 import { GOSSIPSUB, SWARM_GOSSIPSUB } from './scenario/gossip-options.ts'
 import { GossipPart } from './gossip/part.ts'
 import { KadDirectory } from './machines/kad-directory.ts'
@@ -14,14 +13,9 @@ import { KadPartWithNotes } from './kad/part-with-notes.ts'
 
 /**
  * Creates the parts for one run, in start order. Kademlia and gossip come before the state machines, which use them.
- * @param edition the version of the metric definitions
  * @param hooks for tests and benchmarks
  */
-export function createParts(
-  { workload, adversaries, modules, protocol }: Scenario,
-  edition = EDITION,
-  hooks: MachineModels = {}
-): Part[] {
+export function createParts({ workload, adversaries, modules, protocol }: Scenario, hooks: MachineModels = {}): Part[] {
   const { jobs, lookups, records } = workload
   const isAttacked = (...kinds: string[]): boolean => adversaries.some(({ kind }) => kinds.includes(kind))
   const hasCustomWorkload = modules.workload !== undefined
@@ -29,14 +23,14 @@ export function createParts(
   const walksDht = hasNodes && jobs?.discovery === 'kademlia'
   // Runs with jobs use the settings of Swarm's nodes. Other runs use the defaults of libp2p's packages.
   const kad = new KadPartWithNotes(jobs?.discovery === 'kademlia' ? swarmKadWith(protocol.kad) : KAD_DHT)
-  const gossip = new GossipPart(jobs === undefined ? GOSSIPSUB : SWARM_GOSSIPSUB, edition)
+  const gossip = new GossipPart(jobs === undefined ? GOSSIPSUB : SWARM_GOSSIPSUB)
   const models: MachineModels = { pubsub: (_world, onOffer) => new GossipOffers(gossip, onOffer), ...hooks }
   if (walksDht) models.directory = (world, later) => new KadDirectory(world, kad, later)
   const parts: Part[] = []
   if (walksDht || (lookups ?? records) !== undefined || hasCustomWorkload || isAttacked('sybil', 'eclipse'))
     parts.push(kad)
   if (hasNodes || workload.gossip !== undefined || hasCustomWorkload || isAttacked('silent-mesh')) parts.push(gossip)
-  if (hasNodes) parts.push(new MachinesPart(models, edition))
+  if (hasNodes) parts.push(new MachinesPart(models))
   if (jobs?.central !== undefined) parts.push(new CentralPart(jobs.central))
   return parts
 }

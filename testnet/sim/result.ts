@@ -1,7 +1,6 @@
 /** Options and result of a run. */
 import type { Violation } from '../../protocol/checker/checker.ts'
 import type { Schedule } from './churn/schedule.ts'
-import type { Edition } from './edition.ts'
 import type { MetricValues } from './metrics/values.ts'
 import type { Part } from './part.ts'
 import type { LoadedModules } from './scenario/modules.ts'
@@ -29,8 +28,6 @@ export interface SimulateOptions {
   modules?: LoadedModules
   /** Overrides the generated churn schedule. Its node count must match the scenario's. */
   schedule?: Schedule
-  /** The version of the metric definitions. @default the current one */
-  edition?: Edition
   /** Called about every 200,000 events, and at the end. */
   onProgress?: (nowMs: number, endMs: number, events: number) => void
   /** Ends the run early, with a partial result. */

@@ -6,7 +6,6 @@ import { setImmediate as yieldToOthers } from 'node:timers/promises'
 import { scheduleOf } from './scenario/schedule.ts'
 import type { Schedule } from './churn/schedule.ts'
 import { ScheduleError } from './churn/schedule-file.ts'
-import { EDITION, type Edition, metricsOf } from './edition.ts'
 import { checkMemory } from './memory.ts'
 import type { Part } from './part.ts'
 import type { Change } from './scenario/modules.ts'
@@ -86,14 +85,12 @@ export class Run {
   #partOf: Part[] = []
   #firstKindOf = new Uint16Array(MAX_EVENT_KINDS)
   #listener: TraceListener | undefined
-  #edition: Edition
 
   /** Creates everything; no event has run yet. */
   constructor(scenario: Scenario, seed: number, options: RunOptions = {}) {
     const scenarioParts = partsOf(scenario, options)
     checkMemory(scenario, scenarioParts, options.memoryBytes)
-    const { modules = {}, keepTrace, edition = EDITION } = options
-    this.#edition = edition
+    const { modules = {}, keepTrace } = options
     const names = (): KindNames => this.#names
     this.#listener = options.listener ?? (keepTrace === undefined ? undefined : listenerOf(keepTrace, names))
     this.world = new RunWorld({
@@ -141,11 +138,10 @@ export class Run {
     const { world } = this
     for (const part of this.#parts) part.finish()
     world.wire?.record(world.metrics)
-    const values = metricsOf(this.#edition, world.metrics.values())
     const declared = Object.fromEntries(this.#parts.flatMap(({ metrics = {} }) => Object.entries(metrics)))
     return {
       seed: world.seed,
-      metrics: this.#edition < 3 ? values : withZeroCounters(values, declared),
+      metrics: withZeroCounters(world.metrics.values(), declared),
       traceHash: world.hash.digest(),
       events: world.kernel.events,
       violations: this.#parts.flatMap((part) => part.violations?.() ?? []),
@@ -193,8 +189,8 @@ export class Run {
   }
 }
 
-function partsOf(scenario: Scenario, { parts, edition }: SimulateOptions): readonly Part[] {
-  if (parts === undefined) return createParts(scenario, edition)
+function partsOf(scenario: Scenario, { parts }: SimulateOptions): readonly Part[] {
+  if (parts === undefined) return createParts(scenario)
   return typeof parts === 'function' ? parts() : parts
 }
 

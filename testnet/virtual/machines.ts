@@ -137,7 +137,7 @@ export class VirtualMachines {
     if (node === undefined || running === undefined) return
     const { job, trace } = jobIdentifiers(node.keys.peer, plan.number)
     this.#durationMs.set(job, plan.durationMs)
-    const command = { type: 'submitJob', job, trace, spec: specOf(plan, []) } as const
+    const command = { type: 'submitJob', job, trace, spec: specOf(plan) } as const
     running.interpreter.report({ type: 'networkSize', nodes: node.p2p.networkNodes() })
     running.interpreter.input({ type: 'command', command })
   }

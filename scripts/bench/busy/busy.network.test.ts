@@ -12,18 +12,14 @@ function saved(providers: number, seed: number, sentKBps: number, minutes = 1): 
   return { name: `scale/busy/${providers}`, spec, seed, values: { sentKBps } }
 }
 
-test('a backlog keeps the GPUs busy, and current nodes gossip less for it than old ones', (t) => {
-  const current = measure('load=1.5')
-  const old = measure('load=1.5 old=1')
-  for (const values of [current, old]) {
-    const { utilization = 0, queued = 0, waitMaxS = 0 } = values
-    t.like(values, { violations: 0, failedJobs: 0, onlineProviders: 80 })
-    t.true(utilization > 0.95 && utilization <= 1, `utilization ${utilization}`)
-    t.true(queued >= 40 && queued <= 48, `${queued} jobs are queued`)
-    t.true(waitMaxS >= 240, 'some job has waited since the fill')
-  }
-  t.true(Number(old['offersPerS']) > 0.5, 'each of the 40 waiting jobs searches about once a minute')
-  t.true(Number(current['sentKBps/gossip']) < Number(old['sentKBps/gossip']) / 2)
+test('a backlog keeps the GPUs busy, and waiting jobs rarely gossip', (t) => {
+  const values = measure('load=1.5')
+  const { utilization = 0, queued = 0, waitMaxS = 0, offersPerS = Infinity } = values
+  t.like(values, { violations: 0, failedJobs: 0, onlineProviders: 80 })
+  t.true(utilization > 0.95 && utilization <= 1, `utilization ${utilization}`)
+  t.true(queued >= 40 && queued <= 48, `${queued} jobs are queued`)
+  t.true(waitMaxS >= 240, 'some job has waited since the fill')
+  t.true(offersPerS < 40 / 60 / 2, `${offersPerS} offers per second: less than one in two minutes for each waiting job`)
 })
 
 test('saved runs are averaged only over the seeds of the latest parameters', (t) => {
@@ -33,12 +29,12 @@ test('saved runs are averaged only over the seeds of the latest parameters', (t)
 })
 
 test('a misspelled or impossible parameter is refused', (t) => {
-  for (const word of ['provider=10', 'old=50', 'churn=daily', 'load='])
+  for (const word of ['provider=10', 'cheap=50', 'churn=daily', 'load='])
     t.throws(() => parseCase([word]), { message: /--help lists the parameters/ })
 })
 
-test('in a large network, samples fill old and current providers with gangs, and little is gossiped', (t) => {
-  const values = measure('providers=700 gang=3 old=0.5 oldRequesters=0 mixed=1 minutes=2')
+test('in a large network, samples fill the providers with gangs, and little is gossiped', (t) => {
+  const values = measure('providers=700 gang=3 mixed=1 minutes=2')
   const { utilization = 0, offersPerS = 0 } = values
   t.like(values, { violations: 0, failedJobs: 0 })
   t.true(utilization >= 0.98, `utilization ${utilization}`)

@@ -10,8 +10,6 @@ export const CASE = z.strictObject({
   providers: amount.int().min(5).default(300).describe('each has one GPU, and there is a requester for every five'),
   load: amount.default(1.2).describe('demand over online GPUs: Poisson arrivals below 1, a standing backlog above'),
   gang: amount.int().min(1).default(1).describe('jobs need from one to this many nodes'),
-  old: amount.max(1).default(0).describe('the share of nodes that search and queue as 0.6.0 does'),
-  oldRequesters: amount.max(1).optional().describe('that share among requesters, if it differs'),
   churn: z.enum(Object.keys(CHURN_MODELS)).optional().describe("the providers' churn model, such as ipfs-2022"),
   mixed: z
     .stringbool()
@@ -57,7 +55,6 @@ export function scenarioOf(spec: Case, seed: number): Scenario {
   return {
     name: 'busy',
     level: 'S',
-    revision: 'current',
     seed,
     phases: { initMs: 0, transitionMs, measureMs: minutesToMs(spec.minutes) },
     population: populationOf(spec),
@@ -72,15 +69,14 @@ export function scenarioOf(spec: Case, seed: number): Scenario {
 }
 
 /** The providers, and then the requesters. */
-function populationOf({ providers, churn, mixed, cheap, old, oldRequesters = old }: Case): NodeClass[] {
+function populationOf({ providers, churn, mixed, cheap }: Case): NodeClass[] {
   const all = { ...UNCONSTRAINED_NODE, name: 'provider', count: providers, gpu: GPU, churn: churn ? 0 : -1 }
   const requesters = { ...UNCONSTRAINED_NODE, name: 'requester', count: Math.round(providers / 5) }
   // With the rare model first and in one region, no topic that carries offers shares a slot of the gossip model.
   return split(all, mixed ? 0.02 : 0, { name: 'rare', gpu: { ...GPU, model: RARE_MODEL }, region: 0 })
     .flatMap((each) => split(each, mixed && each.name !== 'rare' ? 0.5 : 0, { gpu: { ...GPU, model: 'l40s' } }))
     .flatMap((each) => split(each, cheap, { name: 'cheap', gpu: { ...GPU, ...each.gpu, microPerGpuHour: 1_000_000 } }))
-    .flatMap((each) => split(each, old, { isOld: true }))
-    .concat(split(requesters, oldRequesters, { isOld: true }))
+    .concat(requesters)
 }
 
 /** Changes a share of a class's nodes. */

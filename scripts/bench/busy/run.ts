@@ -1,6 +1,5 @@
 /** Runs one case with one seed. Job lengths are exponential, with a mean of 30 minutes. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
-import { EDITION } from '../../../testnet/sim/edition.ts'
 import { GossipPart } from '../../../testnet/sim/gossip/part.ts'
 import { Purpose } from '../../../testnet/sim/math/random.ts'
 import { mean } from '../../../testnet/sim/math/statistics.ts'
@@ -37,7 +36,7 @@ export class BusyRun {
   constructor(spec: Case, seed: number) {
     const scenario = scenarioOf(spec, seed)
     this.#spec = spec
-    this.#parts = createParts(scenario, EDITION, {
+    this.#parts = createParts(scenario, {
       pubsub: (world, onOffer) => {
         const gossip = this.#parts.find((part) => part instanceof GossipPart) as GossipPart
         const mesh = new GossipOffers(gossip, onOffer)

@@ -14,7 +14,7 @@ export interface Result {
   values: Values
 }
 
-const TABLE = { single: '', old: 'old=0.5', gangs: 'gang=4', cheap: 'cheap=0.05 load=0.02 age=0 minutes=30' }
+const TABLE = { single: '', gangs: 'gang=4', cheap: 'cheap=0.05 load=0.02 age=0 minutes=30' }
 const VARIED = 'churn=ipfs-2023 mixed=1'
 /** The times for each number of providers. A larger network has enough jobs in less time, and its gossip costs more. */
 const SIZES = {

@@ -11,6 +11,7 @@ import { createCompletionRanker, type RankedBid } from '../../../protocol/market
 import { learnSpeeds, type SeenRun, type Speeds } from '../../../protocol/market/speeds.ts'
 import { PLAIN_PROGRAM, type Requirements, type Signed, type SpeedNote } from '../../../protocol/messages/messages.ts'
 import { notesFor, mergeSpeedNotes } from '../../../protocol/provider/speed-notes.ts'
+import { SWARM_VERSION } from '../../../testnet/sim/machines/version.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { TrueSpeeds } from '../../../testnet/sim/workload/true-speeds.ts'
 
@@ -88,7 +89,7 @@ interface Job {
   declaredMs: number
 }
 
-const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
+const VERSIONS = { swarm: SWARM_VERSION, ray: '2.60.0', python: '3.11.2', arch: 'x64' }
 export const ranker = createCompletionRanker((data) => hash('sha256', data, 'buffer'))
 
 export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 2_000 }: MarketOptions): MarketResult {

@@ -168,7 +168,6 @@ function scenarioOf(kinds: readonly Kind[], measureMs: number): Scenario {
   return {
     name: 'standing',
     level: 'S',
-    revision: 'current',
     seed: 1,
     phases: { initMs: 0, transitionMs: 0, measureMs },
     population,

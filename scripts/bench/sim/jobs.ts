@@ -19,7 +19,6 @@ const GPU = { model: 'V100', vramMib: 16_384, units: 1, microPerGpuHour: 1_000_0
 const SCENARIO: Scenario = {
   name: 'bench',
   level: 'S',
-  revision: 'current',
   seed: 1,
   phases: { initMs: 0, transitionMs: 0, measureMs: WARM_MS + MEASURED_MS },
   population: [

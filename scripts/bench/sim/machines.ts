@@ -35,7 +35,6 @@ function scenario(everyMs: number): Scenario {
   return {
     name: 'bench',
     level: 'S',
-    revision: 'current',
     seed: 1,
     phases: { initMs: 0, transitionMs: 0, measureMs: 86_400_000 },
     population,

@@ -11,7 +11,7 @@ import { formatNumber } from '../../experiment/format.ts'
 import type { Scenario } from '../../sim/scenario/scenario.ts'
 import { type CellDifference, compareCells } from '../../experiment/difference.ts'
 import { MIN_RUNS_FOR_INTERVAL } from '../../experiment/estimate.ts'
-import { type Manifest, MANIFEST_FORMAT, editionOf } from '../../experiment/manifest.ts'
+import { type Manifest, MANIFEST_FORMAT } from '../../experiment/manifest.ts'
 import { type Summary, SUMMARY_FORMAT } from '../../experiment/summary.ts'
 import { isHeadline, nameOf, unitOf } from '../../experiment/table.ts'
 import { readResultFile } from '../../experiment/result-file.ts'
@@ -37,10 +37,12 @@ export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<
     const left = first.content
     const right = second.content
     const cellPairs = cellPairsToCompare(left, right, flags)
-    const differences = cellPairs.map(([x, y]) => compareCells(cellOf(left, x, a), cellOf(right, y, b)))
+    const manifests = [readManifestBeside(first.file), readManifestBeside(second.file)] as const
+    const isSameCode = manifests[0]?.code.commit === manifests[1]?.code.commit
+    const differences = cellPairs.map(([x, y]) => compareCells(cellOf(left, x, a), cellOf(right, y, b), isSameCode))
     for (const [path, { partial }] of [[a, left] as const, [b, right] as const])
       if (partial) err.line(err.colors.yellow(`${path} is partial: its runs were interrupted`))
-    for (const text of confounders(first.file, second.file, cellPairs)) err.line(err.colors.yellow(text))
+    for (const text of confounders(...manifests, cellPairs)) err.line(err.colors.yellow(text))
     if (json) {
       out.line(JSON.stringify(differences))
       return
@@ -66,12 +68,14 @@ export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<
 }
 
 /**
- * Returns warnings if the two results differ in phases or churn, in which case the parameters alone do not explain
- * their differences.
+ * Returns warnings if the two results differ in code, phases or churn, in which case the parameters alone do not
+ * explain their differences.
  */
-function confounders(a: string, b: string, cellPairs: ReadonlyArray<[number, number]>): string[] {
-  const left = readManifestBeside(a)
-  const right = readManifestBeside(b)
+function confounders(
+  left: Manifest | undefined,
+  right: Manifest | undefined,
+  cellPairs: ReadonlyArray<[number, number]>
+): string[] {
   if (left === undefined || right === undefined) return []
   const differ = (select: (manifest: Manifest, cell: number) => unknown): boolean =>
     cellPairs.some(([x, y]) => !isDeepStrictEqual(select(left, x), select(right, y)))
@@ -81,7 +85,9 @@ function confounders(a: string, b: string, cellPairs: ReadonlyArray<[number, num
   const churn = ({ runs }: Manifest, cell: number): unknown =>
     seeds.map((seed) => runs.find((run) => run.cell === cell && run.seed === seed)?.scheduleSha256)
   return [
-    ...(differ(editionOf) ? ['A and B have different editions of the metrics: run the older one again'] : []),
+    ...(differ(({ code }) => code.commit)
+      ? [`A is from commit ${left.code.commit} and B from ${right.code.commit}: their protocols and metrics may differ`]
+      : []),
     ...(differ(phases) ? ['A and B have different phases: totals grow with the length of a run'] : []),
     ...(differ(churn) ? ['A and B had different churn, which explains some of the differences'] : [])
   ]

@@ -6,7 +6,7 @@ import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Sink } from '../../../node/app/terminal/output.ts'
 import type { TraceEntry } from '../../sim/result.ts'
 import { durationMs, nodeCount } from '../../sim/scenario/scenario.ts'
-import { changedData, readManifest } from '../../experiment/manifest-file.ts'
+import { changedData, otherCommitNote, readManifest } from '../../experiment/manifest-file.ts'
 import { fieldPath, resolveScenario } from '../../experiment/resolve.ts'
 import { runOne } from '../../experiment/run-one.ts'
 import { timeMs } from '../../experiment/units.ts'
@@ -31,6 +31,8 @@ export function replayRun(path: string, flags: ReplayFlags): Promise<void> {
     const changedFiles = changedData(file)
     if (changedFiles.length > 0)
       throw new UsageError(changedFiles.join('; '), 'restore the files that the manifest lists')
+    const note = otherCommitNote(file.manifest)
+    if (note !== undefined) err.line(note)
     const run = file.manifest.runs.find(({ cell, seed }) => cell === flags.cell && seed === (flags.seed ?? seed))
     const cell = file.cells.find(({ index }) => index === flags.cell)
     if (run === undefined || cell === undefined)

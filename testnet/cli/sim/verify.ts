@@ -5,12 +5,10 @@ import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Output } from '../../../node/app/terminal/output.ts'
 import { type Experiment, planExperiment, resultTexts, runExperiment } from '../../experiment/experiment.ts'
-import { editionOf, currentCodeVersion } from '../../experiment/manifest.ts'
-import { changedData, type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
+import { changedData, type ManifestFile, otherCommitNote, readManifest } from '../../experiment/manifest-file.ts'
 import { Progress } from '../../experiment/progress.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { runAction, CHECK_FAILED_EXIT_CODE, onInterrupt } from './action.ts'
-import { isCurrent } from '../../sim/scenario/revision.ts'
 
 /** The result of comparing one hash. `what` describes the hashed item. */
 export interface HashCheck {
@@ -38,13 +36,9 @@ export function verifyManifest(path: string, flags: VerifyFlags): Promise<void> 
     const isFinished = (each: number): boolean =>
       file.manifest.runs.some(({ seed, partial }) => seed === each && !partial)
     const seeds = file.manifest.seeds.filter(isFinished).slice(0, flags.seeds)
-    const experiment = {
-      ...planExperiment(file.read, file.cells, seeds, flags.workers),
-      edition: editionOf(file.manifest)
-    }
-    const { commit } = file.manifest.code
-    if (commit !== currentCodeVersion().commit && experiment.cells.some(({ scenario }) => isCurrent(scenario)))
-      output.err.line(`with \`revision: current\`, hashes hold for one commit: if they differ, check out ${commit}`)
+    const note = otherCommitNote(file.manifest)
+    if (note !== undefined) output.err.line(note)
+    const experiment = planExperiment(file.read, file.cells, seeds, flags.workers)
     const rows = [...checkResultFiles(file), ...(await repeatRuns(file, experiment, output))]
     return printResult(rows, output)
   })
@@ -79,11 +73,9 @@ async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { 
   })
   const isComplete = !manifest.partial && experiment.seeds.length === manifest.seeds.length
   if (!isComplete) return rows
-  // Regenerate the result files in both the current format and that of release 0.1.0. Either may match.
-  const formats = [false, true].map((asReleased) => resultTexts(experiment, finished, asReleased))
+  const texts = resultTexts(experiment, finished)
   const results = manifest.results.map(({ file, sha256: expected }) => {
-    const hashes = formats.map((texts) => hash('sha256', texts[file] ?? ''))
-    const found = hashes.find((hash) => hash === expected) ?? hashes[0] ?? ''
+    const found = hash('sha256', texts[file] ?? '')
     return { what: `${file} made again`, expected, found, isSame: found === expected }
   })
   return [...rows, ...results]

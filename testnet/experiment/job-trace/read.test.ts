@@ -1,14 +1,14 @@
 import { gzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../../node/app/command/errors.ts'
-import { currentScenario } from '../_scenario.ts'
+import { scenarioOf } from '../_scenario.ts'
 import { readColumns } from './columns.ts'
 
 function read(t: ExecutionContext, content: string | Uint8Array, options = '', file = 'jobs.csv') {
   const yaml = `phases: {measure: 1h}
 population: [{class: big, count: 1, gpu: "A100:80GB:8"}, {class: small, count: 3, gpu: "A100:80GB:4"}, {class: user, count: 2}]
 workload: {jobs: {trace: {file: ${file}, ${options}}}}`
-  const { scenario, warnings } = currentScenario(t, yaml, { [file]: content })
+  const { scenario, warnings } = scenarioOf(t, yaml, { [file]: content })
   const jobs = scenario.workload.jobs!.trace!.jobs.map((job) =>
     [job.id, job.user, job.atMs, job.durationMs, job.limitMs, job.nodes, job.gpus]
       .map((value) => value ?? '-')

@@ -3,7 +3,6 @@
  * message table. A "silent" node is an adversary that never forwards messages. The model's `since` holds when each node
  * last came online or changed its subscriptions.
  */
-import type { Edition } from '../edition.ts'
 import type { World } from '../part.ts'
 import { type GossipCounts, zeroCounts } from './core.ts'
 import type { GossipModel } from './model.ts'
@@ -17,7 +16,6 @@ const BOTH_SIDES = 3
 export class GossipMeasures {
   #world: World
   #model: GossipModel
-  #countsLateNodes: boolean
   /** The counts that were already recorded, or that predate the measured phase. */
   #recorded: GossipCounts = zeroCounts()
   /** Whether each message slot was published in the measured phase. */
@@ -29,14 +27,9 @@ export class GossipMeasures {
   /** When that partition ended. -1 while it lasts, and after a message has reached both sides again. */
   #healedAt = -1
 
-  /**
-   * @param edition the version of the metric definitions. Edition 1 also counts nodes that joined after a message was
-   * published.
-   */
-  constructor(world: World, model: GossipModel, edition: Edition) {
+  constructor(world: World, model: GossipModel) {
     this.#world = world
     this.#model = model
-    this.#countsLateNodes = edition === 1
   }
 
   /** Called when a message is published. */
@@ -51,7 +44,7 @@ export class GossipMeasures {
   delivered(node: number, slot: number, hops: number): void {
     if (this.#isMeasured[slot] !== true || this.#model.silent[node] === 1) return
     const publishedAt = this.#model.messages.publishedAt[slot] as number
-    if ((this.#model.since[node] as number) > publishedAt && !this.#countsLateNodes) return
+    if ((this.#model.since[node] as number) > publishedAt) return
     const { metrics, kernel } = this.#world
     metrics.sample('gossip_latency', kernel.now - publishedAt)
     metrics.sample('gossip_hops', hops)

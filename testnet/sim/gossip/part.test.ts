@@ -1,6 +1,5 @@
 import test from 'ava'
 import { TestWorld, type TestWorldOptions } from '../_world.ts'
-import type { Edition } from '../edition.ts'
 import type { AdversarySpec } from '../scenario/scenario.ts'
 import { mean, quantile } from '../math/statistics.ts'
 import { TestGossip } from './_network.ts'
@@ -153,22 +152,18 @@ test('nodes that were offline in between are not expected to get a message, and 
   t.true(Math.max(...healed) <= 10_000 + 5_000 + 2 * 1_000 + 200, `${Math.max(...healed)} ms`)
 })
 
-test('a node that returns is no second receiver of a message, unless metrics of the first edition are wanted', (t) => {
-  const most = (edition: Edition): number => {
-    const part = new GossipPart(undefined, edition)
-    const world = new TestWorld({ nodes: 20, seed, parts: [part] })
-    for (let node = 0; node < 20; node++) part.subscribe(node, 'a')
-    world.run(5_000)
-    part.model.since.fill(-Infinity)
-    part.publish(0, 'a', 100, 1)
-    world.run(6_000)
-    for (let node = 10; node < 20; node++) world.change(node, 'crash')
-    for (let node = 10; node < 20; node++) world.change(node, 'up')
-    world.run(20_000)
-    return world.metrics.sampled('gossip_latency').length
-  }
-  t.is(most(2), 19)
-  t.true(most(1) > 19)
+test('a node that returns is no second receiver of a message', (t) => {
+  const part = new GossipPart()
+  const world = new TestWorld({ nodes: 20, seed, parts: [part] })
+  for (let node = 0; node < 20; node++) part.subscribe(node, 'a')
+  world.run(5_000)
+  part.model.since.fill(-Infinity)
+  part.publish(0, 'a', 100, 1)
+  world.run(6_000)
+  for (let node = 10; node < 20; node++) world.change(node, 'crash')
+  for (let node = 10; node < 20; node++) world.change(node, 'up')
+  world.run(20_000)
+  t.is(world.metrics.sampled('gossip_latency').length, 19)
 })
 
 test('with silent mesh peers, messages still reach nearly all nodes through IHAVE, but later', (t) => {

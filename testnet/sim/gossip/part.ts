@@ -2,7 +2,6 @@
  * The GossipSub component (`Part`) of a simulation run, with its workload, metrics and silent mesh adversaries (nodes
  * that never forward messages). Swarm's protocol state machines also publish through it.
  */
-import { EDITION, type Edition } from '../edition.ts'
 import { REGIONS } from '../net/latency.ts'
 import type { Part, World } from '../part.ts'
 import type { Change, Request } from '../scenario/modules.ts'
@@ -56,7 +55,6 @@ export class GossipPart implements Part {
   readonly factNames = { delivered: DELIVERED, published: PUBLISHED }
   onMessage: OnMessage = () => {}
   #baseOptions: Partial<GossipOptions>
-  #edition: Edition
   #world: World | undefined
   #model: GossipModel | undefined
   #measures: GossipMeasures | undefined
@@ -65,9 +63,8 @@ export class GossipPart implements Part {
   #topicNames: string[] = []
 
   /** @param base defaults for the options that the scenario's `protocol.gossip` does not set @default GOSSIPSUB */
-  constructor(base: Partial<GossipOptions> = GOSSIPSUB, edition = EDITION) {
+  constructor(base: Partial<GossipOptions> = GOSSIPSUB) {
     this.#baseOptions = base
-    this.#edition = edition
   }
 
   /** @throws Error if accessed before `start` */
@@ -96,7 +93,7 @@ export class GossipPart implements Part {
       }
     })
     this.#model = model
-    this.#measures = new GossipMeasures(world, model, this.#edition)
+    this.#measures = new GossipMeasures(world, model)
     this.#chooseSilent(world, model)
     const { gossip } = scenario.workload
     if (gossip !== undefined || scenario.modules.workload !== undefined) {

@@ -10,7 +10,6 @@ import { Purpose } from '../math/random.ts'
 import type { Directory } from './directory.ts'
 import type { Adverts } from './node.ts'
 import { REPAIR_MS } from './times.ts'
-import { isCurrent } from '../scenario/revision.ts'
 
 /** Keeps the adverts of all providers in the directory. */
 export class Announcer implements Adverts {
@@ -113,7 +112,7 @@ export class Announcer implements Adverts {
   }
 
   #put(node: number, issuedAt: number): void {
-    if (this.#world.online[node] === 0 && isCurrent(this.#world.scenario)) return
+    if (this.#world.online[node] === 0) return
     this.#issuedAt[node] = issuedAt
     this.#directory.put(node, this.#keysOf(node), issuedAt)
   }

@@ -2,7 +2,6 @@
 import { SMALL_DHT_NODES } from '../../../protocol/advert/shards.ts'
 import type { World } from '../part.ts'
 import { KAD_DHT } from '../scenario/kad-options.ts'
-import { isCurrent } from '../scenario/revision.ts'
 
 /** As in the public profile. Beyond it, a node closes the connection that it has not used for the longest time. */
 const MAX_CONNECTIONS = 300
@@ -13,7 +12,7 @@ const PUT_REPLY_BYTES = 100
 export class DhtCosts {
   /** The number of DHT servers. */
   readonly servers: number
-  /** Whether the scenario is current, and has enough servers for shards. Nothing is counted in others. */
+  /** Whether the network has enough servers for shards. Nothing is counted in a smaller one. */
   readonly isLarge: boolean
   #world: World
   #connections: Array<Set<number> | undefined> = []
@@ -21,7 +20,7 @@ export class DhtCosts {
   constructor(world: World) {
     this.#world = world
     this.servers = world.relay.filter((isRelayed) => isRelayed === 0).length
-    this.isLarge = isCurrent(world.scenario) && this.servers > SMALL_DHT_NODES
+    this.isLarge = this.servers > SMALL_DHT_NODES
   }
 
   /** Counts a handshake, unless both nodes still have their connection. */

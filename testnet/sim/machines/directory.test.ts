@@ -1,16 +1,23 @@
 import test from 'ava'
 import { capabilityKey } from '../../../protocol/advert/keys.ts'
-import { createAdvertStore } from '../../../protocol/advert/store.ts'
+import { createAdvertStore, MAX_ADVERTS_PER_KEY, MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
 import { NO_REQUIREMENTS, type ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import { createRng } from '../../../protocol/rng.ts'
 import { TestWorld } from '../_world.ts'
-import { UNCONSTRAINED_NODE } from '../scenario/scenario.ts'
 import { HolderDirectory } from './directory.ts'
 import { AdvertTable } from './advert-table.ts'
+import { type LookupQuery, type LookupResult, PAGE_BYTES } from './holders.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const KEYS = [capabilityKey('a100', 'eu')]
 const query = { keys: KEYS, fits: () => true, limit: 1_000 }
+
+function lookup(directory: HolderDirectory, node: number, asked: LookupQuery): LookupResult {
+  let found: LookupResult | undefined
+  directory.find(node, asked, (result) => (found = result))
+  if (found === undefined) throw new Error('the ideal directory answers at once')
+  return found
+}
 
 test('a table holds the same adverts as a real advert store', (t) => {
   const rng = createRng(seed)
@@ -39,14 +46,14 @@ test('a provider is found until its advert is ten minutes old or withdrawn', (t)
   const directory = new HolderDirectory(world)
   directory.put(7, KEYS, 0)
   directory.put(8, KEYS, 0)
-  const found = directory.lookup(50, query)
+  const found = lookup(directory, 50, query)
   t.deepEqual(found.nodes.toSorted(), [7, 8])
   t.is(found.seen, 2)
-  t.deepEqual(directory.lookup(50, { ...query, keys: [capabilityKey('h100', 'eu')] }).nodes, [])
+  t.deepEqual(lookup(directory, 50, { ...query, keys: [capabilityKey('h100', 'eu')] }).nodes, [])
   directory.withdraw(7)
-  t.deepEqual(directory.lookup(50, query).nodes, [8])
+  t.deepEqual(lookup(directory, 50, query).nodes, [8])
   world.run(600_000)
-  t.deepEqual(directory.lookup(50, query).nodes, [])
+  t.deepEqual(lookup(directory, 50, query).nodes, [])
 })
 
 test('a node estimates the size of the network from its neighbours, without nodes behind a relay', (t) => {
@@ -62,20 +69,17 @@ test('a node estimates the size of the network from its neighbours, without node
 })
 
 test('a lookup takes the time of a walk and its pages, and never longer than its limit', (t) => {
-  const world = new TestWorld({ nodes: 400, latencyMs: 50 })
-  const directory = new HolderDirectory(world)
-  directory.put(0, KEYS, 0)
-  t.is(directory.lookup(50, query).ms, 3 * 100 + 100, 'three hops and one page')
-  for (let node = 0; node < 400; node++) directory.put(node, KEYS, 0)
-  const full = directory.lookup(50, query)
-  t.is(full.ms, 3 * 100 + 8 * 100, 'a full key has eight pages')
-  t.is(full.matched, 400, 'five holders are full, and the next three hold the other adverts')
-  const slow = new TestWorld({ nodes: 400, latencyMs: 400 })
-  const far = new HolderDirectory(slow)
-  for (let node = 0; node < 400; node++) far.put(node, KEYS, 0)
-  const cut = far.lookup(50, query)
-  t.true(cut.ms <= 2_500)
-  t.true(cut.matched < 256, 'adverts that arrive later are left out')
+  const lookUpAmong = (nodes: number, providers: number, latencyMs: number): LookupResult => {
+    const directory = new HolderDirectory(new TestWorld({ nodes, latencyMs }))
+    for (let node = 0; node < providers; node++) directory.put(node, KEYS, 0)
+    return lookup(directory, 50, query)
+  }
+  t.is(lookUpAmong(60, 1, 50).ms, 3 * 100 + 100, 'three hops and one page')
+  t.like(lookUpAmong(60, 60, 50), { ms: 3 * 100 + 2 * 100, matched: 60 }, '60 adverts are two pages')
+  t.is(lookUpAmong(400, 400, 50).nodes.length, 400, 'adverts that do not fit under the key are in another shard')
+  const cut = lookUpAmong(60, 60, 300)
+  t.is(cut.ms, 2_500)
+  t.is(cut.nodes.length, MAX_PAGE_SIZE, 'the second page arrives too late')
 })
 
 test('holders that leave lose their adverts, and a repair stores them at others', (t) => {
@@ -88,9 +92,9 @@ test('holders that leave lose their adverts, and a repair stores them at others'
     directory.onChange(node)
   }
   world.run(400_000)
-  const before = directory.lookup(95, query).nodes
+  const before = lookup(directory, 95, query).nodes
   directory.put(7, KEYS, 0)
-  t.deepEqual(directory.lookup(95, query).nodes, [7])
+  t.deepEqual(lookup(directory, 95, query).nodes, [7])
   t.true(before.length <= 1)
 })
 
@@ -98,44 +102,36 @@ test('offline holders that routing tables still name cost time and are reported'
   const world = new TestWorld({ nodes: 100, latencyMs: 20 })
   const directory = new HolderDirectory(world)
   directory.put(7, KEYS, 0)
-  const quick = directory.lookup(50, query)
+  const quick = lookup(directory, 50, query)
   t.deepEqual(quick.failed, [])
   for (let node = 0; node < 100; node++) {
     if (node % 2 === 0 || node === 7) continue
     world.online[node] = 0
     directory.onChange(node)
   }
-  const slow = directory.lookup(50, query)
+  const slow = lookup(directory, 50, query)
   t.true(slow.failed.length > 0)
   t.true(slow.ms > quick.ms)
 })
 
-test('among 1,000 providers, current nodes reach nearly all, and the busiest sends a tenth of what it did', (t) => {
-  const run = (isOld: boolean) => {
-    const population = [{ name: 'node', count: 1_000, ...UNCONSTRAINED_NODE, isOld }]
-    const world = new TestWorld({ nodes: 1_000, scenario: { revision: 'current', population } })
-    const directory = new HolderDirectory(world)
-    for (let node = 0; node < 1_000; node++) directory.put(node, KEYS, 0)
-    world.run(1_000)
-    world.sent.dht.fill(0)
-    const reached: number[] = []
-    for (let node = 0; node < 200; node++)
-      directory.find(node, { ...query, limit: 20 }, ({ nodes }) => reached.push(...nodes))
-    return { directory, reached: new Set(reached).size, busiest: Math.max(...world.sent.dht) }
-  }
-  const old = run(true)
-  const current = run(false)
-  t.true(old.reached <= 512)
-  t.true(current.reached > 950, `${current.reached}`)
-  t.true(current.busiest < old.busiest / 10)
-  current.directory.find(500, { ...query, limit: 3, priceOf: (node) => -node }, ({ nodes, matched }) =>
-    t.deepEqual([nodes, matched], [[999, 998, 997], 1_000])
-  )
+test('among 1,000 providers, samples reach nearly all, and no holder sends a full key to every requester', (t) => {
+  const world = new TestWorld({ nodes: 1_000 })
+  const directory = new HolderDirectory(world)
+  for (let node = 0; node < 1_000; node++) directory.put(node, KEYS, 0)
+  world.run(1_000)
+  world.sent.dht.fill(0)
+  const requesters = Array.from({ length: 200 }, (_, node) => node)
+  const reached = new Set(requesters.flatMap((node) => lookup(directory, node, { ...query, limit: 20 }).nodes))
+  t.true(reached.size > 950, `${reached.size}`)
+  const fullKeyBytes = (MAX_ADVERTS_PER_KEY / MAX_PAGE_SIZE) * PAGE_BYTES
+  t.true(Math.max(...world.sent.dht) < (requesters.length * fullKeyBytes) / 10)
+  const { nodes, matched } = lookup(directory, 500, { ...query, limit: 3, priceOf: (node) => -node })
+  t.deepEqual([nodes, matched], [[999, 998, 997], 1_000])
 })
 
 function advert(seq: number, ttlMs: number): ResourceAdvert {
   const unit = { unit: 'GPU-0', model: 'a100', vramMib: 40_960, memoryGb: 40, claimed: false, cpus: 1, memoryMib: 1 }
-  const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
+  const versions = { swarm: '0.9.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
   const described = {
     name: '',
     region: 'eu',

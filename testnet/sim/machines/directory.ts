@@ -14,8 +14,7 @@ import { DhtCosts } from './dht-costs.ts'
 import { ShardedAdverts } from './sharded-adverts.ts'
 import { estimateNetworkSize } from './network-size.ts'
 import { LOOKUP_LIMIT_MS, STALE_MS } from './times.ts'
-import { HolderQuery, type LookupQuery, type LookupResult, storeAdvert, WALK_RESULT_SIZE } from './holders.ts'
-import type { AdvertTable } from './advert-table.ts'
+import { type LookupQuery, type LookupResult, storeAdvert, WALK_RESULT_SIZE } from './holders.ts'
 import type { Change } from '../scenario/modules.ts'
 
 /** Stores adverts and finds providers. Times are simulated ms since the run began. */
@@ -84,10 +83,8 @@ export class HolderDirectory implements Directory {
   }
 
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
-    if (this.#sharded.publishes(node)) return this.#sharded.put(node, keys, issuedAtMs)
+    if (this.#costs.isLarge) return this.#sharded.put(node, keys, issuedAtMs)
     const previous = this.#storedAdverts.get(node)
-    for (const key of keys)
-      if (previous?.issuedAtMs !== issuedAtMs || !previous.full.has(key)) this.#countWalk(node, key)
     const versions = keys.reduce((sum, key) => sum + this.#keys.of(key).version, 0)
     if (previous?.issuedAtMs === issuedAtMs && previous.versions === versions) return
     const endsAtMs = issuedAtMs + ADVERT_TTL_MS
@@ -110,7 +107,7 @@ export class HolderDirectory implements Directory {
   }
 
   withdraw(node: number): void {
-    if (this.#sharded.publishes(node)) return this.#sharded.withdraw(node)
+    if (this.#costs.isLarge) return this.#sharded.withdraw(node)
     const advert = this.#storedAdverts.get(node)
     if (advert === undefined) return
     this.#storedAdverts.delete(node)
@@ -121,23 +118,7 @@ export class HolderDirectory implements Directory {
   }
 
   find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
-    if (this.#sharded.samples(node)) this.#sharded.find(node, query, onResult)
-    else onResult(this.lookup(node, query))
-  }
-
-  /** A lookup as up to release 0.6.0. */
-  lookup(node: number, query: LookupQuery): LookupResult {
-    const walkMs = this.#walkMs(node)
-    const tablesByHolder = new Map<number, AdvertTable[]>()
-    for (const name of query.keys) {
-      this.#countWalk(node, name)
-      const key = this.#keys.of(name)
-      for (const holder of this.#closestWithStale(key, HOLDERS_QUERIED_PER_KEY))
-        tablesByHolder.set(holder, [...(tablesByHolder.get(holder) ?? []), this.#keys.table(key, holder)])
-    }
-    const requests = new HolderQuery(this.#world, node, query)
-    for (const [holder, tables] of tablesByHolder) requests.ask({ node: holder, tables, afterMs: walkMs })
-    return requests.result(walkMs, this.#stream)
+    this.#sharded.find(node, query, onResult)
   }
 
   networkNodes(node: number): number {

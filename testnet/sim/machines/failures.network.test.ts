@@ -94,7 +94,7 @@ test('a crashed node keeps its disk: it comes back, ends its lease and offers it
 })
 
 test('a member that hangs briefly is kept, and one that hangs long is lost', (t) => {
-  const lost = [5_000, 30_000].map((hangMs) => {
+  const lost = [5_000, 30_000, 90_000].map((hangMs) => {
     const jobs = { atMs: [1_000], nodes: { least: 3, most: 3 }, durationMs: LONG, minNodesPart: 0.5 }
     const run = fleet({ seed, jobs })
     run.world.run(2 * MINUTE)
@@ -106,7 +106,7 @@ test('a member that hangs briefly is kept, and one that hangs long is lost', (t)
     t.is(run.world.metrics.counted('jobs_completed'), 1)
     return run.lines.filter(({ event }) => event === 'member:lost').length
   })
-  t.deepEqual(lost, [0, 1])
+  t.deepEqual(lost, [0, 0, 1])
 })
 
 test('a node that leaves ends its leases at once and withdraws its advert', (t) => {

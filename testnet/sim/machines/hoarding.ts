@@ -34,7 +34,7 @@ export class Hoarding {
   /** Sends an Award to each provider that a lookup finds, each with a different job id. */
   round(node: MachineNode): void {
     const plan = { nodes: 1, minNodes: 0, durationMs: 60_000, checkpointEveryMs: 0, checkpointMs: 0, restoreMs: 0 }
-    const { needs, archive } = specOf({ number: 0, gpus: 1, waitMs: 0, ...plan }, [])
+    const { needs, archive } = specOf({ number: 0, gpus: 1, waitMs: 0, ...plan })
     const fits = this.#offers.fits(needs)
     const query = { keys: this.#offers.lookupKeys(needs), fits, limit: PROVIDERS_PER_ROUND }
     this.#directory.find(node.index, query, ({ nodes }) => {

@@ -1,9 +1,6 @@
 /** Requests to the holders of a key: the DHT nodes that store providers' adverts under it. */
 import { HOLDERS_PER_KEY } from '../../../protocol/advert/shards.ts'
-import { MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
-import type { Stream } from '../math/random.ts'
 import type { World } from '../part.ts'
-import { isCurrent } from '../scenario/revision.ts'
 import type { AdvertTable } from './advert-table.ts'
 import type { DhtCosts } from './dht-costs.ts'
 import { HOLDER_LIMIT_MS, LOOKUP_LIMIT_MS, STRAGGLER_MS } from './times.ts'
@@ -31,13 +28,6 @@ export interface LookupQuery {
   limit: number
   /** If set, the lookup returns the cheapest providers. */
   priceOf?: (node: number) => number
-}
-
-/** A holder that a lookup queries, `afterMs` after it began, with its table for each key. */
-export interface QueriedHolder {
-  node: number
-  tables: AdvertTable[]
-  afterMs: number
 }
 
 /** The number of peers that a DHT walk returns. Those beyond `HOLDERS_PER_KEY` replace peers that fail to store an advert. */
@@ -75,76 +65,6 @@ export function storeAdvert(
     else refusals++
   }
   return { copies, refusals, failures, isFull: refusals > 0 && refusals === holders.length }
-}
-
-/** A lookup as up to release 0.6.0: it reads all pages, and keeps the newest advert of each provider. */
-export class HolderQuery {
-  #world: World
-  #node: number
-  #query: LookupQuery
-  #newest = new Map<number, { identity: number; endsAt: number }>()
-  #seen = 0
-  #failed: string[] = []
-  #responseTimesMs: number[] = []
-
-  constructor(world: World, node: number, query: LookupQuery) {
-    this.#world = world
-    this.#node = node
-    this.#query = query
-  }
-
-  /** Fetches as many pages from one holder as the lookup's timeout allows. */
-  ask({ node: holder, tables, afterMs }: QueriedHolder): void {
-    const world = this.#world
-    const requestArrivesAt = world.deliver(this.#node, holder, REQUEST_BYTES, 'dht')
-    if (world.online[holder] === 0 || requestArrivesAt < 0) {
-      this.#failed.push(`holder ${holder}: no answer`)
-      return
-    }
-    const roundMs = requestArrivesAt - world.kernel.now + world.latency.delayMs(holder, this.#node)
-    const maxPages = Math.floor((LOOKUP_LIMIT_MS - afterMs) / roundMs)
-    const fitting = this.#read(tables, maxPages * MAX_PAGE_SIZE)
-    const pages = Math.max(1, Math.min(maxPages, Math.ceil(fitting / MAX_PAGE_SIZE)))
-    for (let page = 0; page < pages; page++) {
-      const fill = isCurrent(world.scenario) ? Math.min(1, fitting / MAX_PAGE_SIZE - page) : 1
-      world.deliver(holder, this.#node, Math.max(REQUEST_BYTES, fill * PAGE_BYTES), 'dht', true)
-    }
-    this.#responseTimesMs.push(afterMs + pages * roundMs)
-  }
-
-  /** @param walkMs how long the lookup's DHT walks took */
-  result(walkMs: number, stream: Stream): LookupResult {
-    const ms = lookupMs(this.#responseTimesMs, this.#failed.length, walkMs)
-    const live = [...this.#newest].filter(([, { endsAt }]) => endsAt > this.#world.kernel.now + ms)
-    const chosen = stream.shuffle(live).slice(0, this.#query.limit)
-    return {
-      nodes: chosen.map(([provider]) => provider),
-      identities: chosen.map(([, { identity }]) => identity),
-      seen: Math.max(this.#seen, live.length),
-      matched: live.length,
-      failed: this.#failed,
-      ms
-    }
-  }
-
-  /** Takes up to `limit` adverts that fit, and returns how many fit in all. */
-  #read(tables: readonly AdvertTable[], limit: number): number {
-    let seen = 0
-    let fitting = 0
-    for (const table of tables) {
-      table.expire(this.#world.kernel.now)
-      seen += table.count
-      for (let index = 0; index < table.count; index++) {
-        const provider = table.nodes[index] as number
-        if (!this.#query.fits(provider) || ++fitting > limit) continue
-        const endsAt = table.endsAt[index] as number
-        if ((this.#newest.get(provider)?.endsAt ?? -Infinity) < endsAt)
-          this.#newest.set(provider, { identity: table.identities[index] as number, endsAt })
-      }
-    }
-    this.#seen = Math.max(this.#seen, seen)
-    return fitting
-  }
 }
 
 /**

@@ -2,7 +2,6 @@
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import type { JobId, PeerId, EndCause } from '../../../protocol/messages/messages.ts'
 import type { Programs, WorkTotals } from './programs.ts'
-import { EDITION } from '../edition.ts'
 import { JobTable, type MeasuredWorld } from './job-table.ts'
 import { LOST_TRACE_CODE, type NodeStatus, Suspicions } from './suspicions.ts'
 
@@ -75,11 +74,10 @@ export class JobMetrics {
     world: MeasuredWorld,
     programs: Pick<Programs, 'settle' | 'workOf'>,
     nodes: NodeStatus,
-    schedule: (afterMs: number, then: () => void) => void,
-    edition = EDITION
+    schedule: (afterMs: number, then: () => void) => void
   ) {
     this.table = new JobTable(world)
-    this.#suspicions = new Suspicions(world, nodes, edition)
+    this.#suspicions = new Suspicions(world, nodes)
     this.#world = world
     this.#programs = programs
     this.#nodes = nodes

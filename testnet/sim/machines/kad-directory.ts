@@ -5,17 +5,15 @@
 import { HOLDERS_QUERIED_PER_KEY } from '../../../protocol/advert/search.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import type { KadPart } from '../kad/part.ts'
-import { Purpose } from '../math/random.ts'
 import type { World } from '../part.ts'
 import type { Change } from '../scenario/modules.ts'
 import { AdvertTable } from './advert-table.ts'
 import type { Directory } from './directory.ts'
-import { HolderQuery, type LookupQuery, type LookupResult, sendAdvert, storeAdvert } from './holders.ts'
+import { type LookupQuery, type LookupResult, sendAdvert, storeAdvert } from './holders.ts'
 import { KadWalks, type Later } from './kad-walks.ts'
 import { DhtCosts } from './dht-costs.ts'
 import { ShardedAdverts } from './sharded-adverts.ts'
 import { estimateNetworkSize } from './network-size.ts'
-import { LOOKUP_LIMIT_MS } from './times.ts'
 
 interface Advert {
   keys: readonly string[]
@@ -53,7 +51,7 @@ export class KadDirectory implements Directory {
   }
 
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
-    if (this.#sharded.publishes(node)) return this.#sharded.put(node, keys, issuedAtMs)
+    if (this.#costs.isLarge) return this.#sharded.put(node, keys, issuedAtMs)
     const previous = this.#adverts.get(node)
     const advert = previous?.issuedAtMs === issuedAtMs ? previous : { keys, issuedAtMs, full: new Set<string>() }
     this.#adverts.set(node, advert)
@@ -74,7 +72,7 @@ export class KadDirectory implements Directory {
 
   /** A leaving node is already offline in the Kademlia model, so its tombstones go to the holders that it knows. */
   withdraw(node: number): void {
-    if (this.#sharded.publishes(node)) return this.#sharded.withdraw(node)
+    if (this.#costs.isLarge) return this.#sharded.withdraw(node)
     for (const key of this.#adverts.get(node)?.keys ?? [])
       for (const holder of this.#walks.closestKnown(node, key).slice(0, HOLDERS_QUERIED_PER_KEY))
         if (sendAdvert(this.#world, node, holder)) this.#table(holder, key).drop(node)
@@ -82,38 +80,10 @@ export class KadDirectory implements Directory {
   }
 
   find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
-    if (!this.#sharded.samples(node)) return this.#readAll(node, query, onResult)
     this.#sharded.find(node, query, (result) => {
       if (result.failed.length > 0) this.#walks.forget(node)
       onResult(result)
     })
-  }
-
-  /** A lookup as up to release 0.6.0. */
-  #readAll(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
-    const { kernel } = this.#world
-    const beganAt = kernel.now
-    const requests = new HolderQuery(this.#world, node, query)
-    const asked = new Set<number>()
-    const ask = (closest: number[]): void => {
-      for (const holder of closest.slice(0, HOLDERS_QUERIED_PER_KEY).filter((each) => !asked.has(each))) {
-        asked.add(holder)
-        const tables = query.keys.map((key) => this.#table(holder, key))
-        requests.ask({ node: holder, tables, afterMs: kernel.now - beganAt })
-      }
-    }
-    // Known peers are queried while the walks run.
-    for (const key of query.keys) ask(this.#walks.closestKnown(node, key))
-    const walks: number[][] = []
-    for (const key of query.keys)
-      this.#walks.forLookup(node, key, (closest) => {
-        if (walks.push(closest) < query.keys.length) return
-        const walkMs = kernel.now - beganAt
-        if (walkMs < LOOKUP_LIMIT_MS) for (const holders of walks) ask(holders)
-        const result = requests.result(walkMs, this.#world.stream(Purpose.protocol, -401))
-        if (result.failed.length > 0) this.#walks.forget(node)
-        onResult({ ...result, ms: Math.max(result.ms, walkMs) })
-      })
   }
 
   networkNodes(node: number): number {

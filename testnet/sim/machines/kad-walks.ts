@@ -3,7 +3,6 @@ import { SLOW_WALK_MS } from '../../../protocol/advert/search.ts'
 import { distanceOf } from '../kad/ids.ts'
 import type { KadPart } from '../kad/part.ts'
 import type { World } from '../part.ts'
-import { isOldNode } from '../scenario/revision.ts'
 import type { DhtCosts } from './dht-costs.ts'
 import { WALK_RESULT_SIZE } from './holders.ts'
 import { textHash } from './key-space.ts'
@@ -76,11 +75,11 @@ export class KadWalks {
     return this.#bufferedNodes(this.#kad.network.peers.closest(textHash(key), WALK_RESULT_SIZE, this.#buffer))
   }
 
-  /** At the deadline, the result comes from the routing table, and after 0.6.0 also from the responses so far. */
+  /** At the deadline, the result comes from the routing table, and in a large network also from the responses so far. */
   #walk(node: number, key: string, timeoutMs: number, onClosest: OnClosest, onSlow?: OnClosest): void {
     let isDone = false
     const responders: number[] = []
-    const usesResponders = this.#costs.isLarge && !isOldNode(this.#world, node)
+    const usesResponders = this.#costs.isLarge
     const soFar = (): number[] =>
       this.#byDistance(key, [...this.closestKnown(node, key), ...(usesResponders ? responders : [])])
     if (usesResponders && onSlow !== undefined)

@@ -26,21 +26,11 @@ export class MessageSizes {
     if (row === undefined) this.#sizesByType.set(body.type, (row = []))
     return (row[itemCount] ??=
       OVERHEAD_BYTES +
-      sealEnvelope(withRealPeerIds({ ...message, body: withoutScalars(body) }), {
+      sealEnvelope(withRealPeerIds(message), {
         network: 'swarm',
         sign: () => SIGNATURE
       }).length)
   }
-}
-
-/**
- * Strips the `readsScalars` flag. Simulated programs log no scalar metrics, and the flag's bytes would change the
- * published results of existing scenarios.
- */
-function withoutScalars(body: Message): Message {
-  if (body.type !== 'commit') return body
-  const { readsScalars: _, ...commit } = body
-  return commit
 }
 
 /** The number of variable items in a message, which determines its size. */

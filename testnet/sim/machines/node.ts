@@ -23,7 +23,6 @@ import { Sandbox } from './sandbox.ts'
 import { HeartbeatFastPath } from './steady.ts'
 import type { TimedLease, TimerTable } from './timers.ts'
 import { EPOCH_AT, JOURNAL_MS, SUSPEND_GAP_MS } from './times.ts'
-import { isCurrent } from '../scenario/revision.ts'
 
 /** A message between two nodes. */
 export interface Packet {
@@ -226,11 +225,8 @@ export class MachineNode {
     if (!this.isHung) return
     this.isHung = false
     this.isUp = true
-    if (isCurrent(this.#host.world.scenario)) {
-      this.#host.log.emit(this, { event: 'sim:resumed' })
-      if (this.#host.kernel.now - this.#hungAt > SUSPEND_GAP_MS)
-        this.input({ type: 'report', report: { type: 'woke' } })
-    }
+    this.#host.log.emit(this, { event: 'sim:resumed' })
+    if (this.#host.kernel.now - this.#hungAt > SUSPEND_GAP_MS) this.input({ type: 'report', report: { type: 'woke' } })
     const stalled = this.#stalled
     this.#stalled = []
     for (const callback of stalled) if (this.isUp) callback()
@@ -239,7 +235,7 @@ export class MachineNode {
   /** Calls `callback` now or, if the node hangs, when it resumes; never after a restart. */
   whenUp(callback: () => void): void {
     if (this.isUp) return callback()
-    if (!this.isHung || (this.#stalled.length >= MAX_STALLED && !isCurrent(this.#host.world.scenario))) return
+    if (!this.isHung) return
     const { life } = this
     this.#stalled.push(() => {
       if (life === this.life) callback()
@@ -257,11 +253,11 @@ export class MachineNode {
   }
 
   fire(timerIndex: number): void {
-    const { timers, world } = this.#host
+    const { timers } = this.#host
     if (!this.isUp) {
       const isStillSet = timers.watch(timerIndex)
       return this.whenUp(() => {
-        if (isStillSet() || !isCurrent(world.scenario)) this.fire(timerIndex)
+        if (isStillSet()) this.fire(timerIndex)
       })
     }
     const { key, beats } = timers.fire(timerIndex)
@@ -315,7 +311,7 @@ export class MachineNode {
     const { table, live } = this.#driver.state.provider
     const epoch = table.leases[lease]?.epoch
     if (epoch === undefined || changes === live.members[lease]?.stored) return
-    // Every transition consumes a random number. Use a separate generator so that released scenarios keep their traces.
+    // Every transition consumes a random number. This one has its own generator, so it shifts no later draw.
     this.#flushedDriver().step(
       { type: 'report', report: { type: 'stored', lease, epoch, changes } },
       { ...this.#moment(), rng: new SimRng(0) }
@@ -341,8 +337,7 @@ export class MachineNode {
     this.#currentMessageNumber = message
     const driver = this.#fastPath?.needsFlushBefore(input) === false ? this.#driver : this.#flushedDriver()
     driver.input(input)
-    // Every pending transition gets its own event, even one without records, so that released scenarios keep their
-    // traces.
+    // Every pending transition gets its own event, even one without records.
     if (this.#driver.isWaiting) host.wake(this, Math.max(host.kernel.now, this.#lastWriteAt))
   }
 

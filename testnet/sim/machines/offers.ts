@@ -4,24 +4,17 @@
  */
 import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
-import { Feature } from '../../../protocol/fit/features.ts'
 import { udpNotes, type UdpReport } from '../../../protocol/fit/udp.ts'
 import { needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
-import type {
-  Requirements,
-  ResourceAdvert,
-  UdpReach,
-  UnitOffer,
-  Versions
-} from '../../../protocol/messages/messages.ts'
+import type { Requirements, ResourceAdvert, UdpReach, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { REGIONS } from '../net/latency.ts'
 import { RESERVATIONS } from '../net/relays.ts'
 import { UDP_REACHES } from '../net/routes.ts'
 import type { World } from '../part.ts'
 import type { NodeClass } from '../scenario/scenario.ts'
 import { MAX_TERM_MS } from '../workload/jobs.ts'
-import { isCurrent } from '../scenario/revision.ts'
+import { SWARM_VERSION } from './version.ts'
 
 /** The template shared by the providers of one class and region. */
 export interface ProviderKind {
@@ -31,8 +24,7 @@ export interface ProviderKind {
   topics: readonly string[]
 }
 
-const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
-const CURRENT_VERSIONS = { ...VERSIONS, features: [Feature.elasticRay, Feature.outages] }
+const VERSIONS = { swarm: SWARM_VERSION, ray: '2.60.0', python: '3.11.2', arch: 'x64' }
 const CPUS_PER_UNIT = 8
 const MEMORY_PER_UNIT_MIB = 65_536
 
@@ -75,7 +67,7 @@ export class Offers {
     // In a network without NAT, providers do not report UDP reachability.
     const reach = hasRouters ? { udp: UDP_REACHES[udp[node] as number] as UdpReach, relays: this.#relayCount } : {}
     const regionName = REGIONS[region[node] as number] ?? `region-${region[node]}`
-    const kind = createProviderKind(nodeClass, regionName, reach, isCurrent(scenario) ? CURRENT_VERSIONS : VERSIONS)
+    const kind = createProviderKind(nodeClass, regionName, reach)
     this.#kinds.set(cacheKey, kind)
     return kind
   }
@@ -93,7 +85,7 @@ export class Offers {
     const kind = this.kindOf(node)
     if (kind === undefined) return { ...NOT_OFFERING, name: self, addrs }
     const units = kind.settings.units.map((unit, at) => ({ ...unit, unit: `GPU-${node}-${at}` }))
-    return { ...kind.settings, units, name: self, addrs, ...(isCurrent(this.#world.scenario) && { maxOrphanMs: 0 }) }
+    return { ...kind.settings, units, name: self, addrs, maxOrphanMs: 0 }
   }
 
   lookupKeys(needs: Requirements): string[] {
@@ -141,7 +133,7 @@ const NOT_OFFERING: ProviderSettings = {
   notes: {}
 }
 
-function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport, versions: Versions): ProviderKind {
+function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderKind {
   const { model = '', vramMib = 0, units: count = 0, microPerGpuHour = 0 } = gpu ?? {}
   const units: UnitOffer[] = Array.from({ length: count }, (_, at) => ({
     unit: `GPU-${at}`,
@@ -158,10 +150,9 @@ function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport
     offering: true,
     units,
     region,
-    versions,
     priceMicroPerGpuHour: microPerGpuHour
   }
-  const { diskMib } = settings
+  const { diskMib, versions } = settings
   const description = { name: '', region, units, diskMib, priceMicroPerGpuHour: microPerGpuHour, versions }
   const advert: ResourceAdvert = {
     type: 'resourceAdvert',

@@ -34,7 +34,6 @@ import { type OnGossip, type PubSub, TreePubSub } from './pubsub.ts'
 import { submitJob } from './submitter.ts'
 import { TimerTable } from './timers.ts'
 import { JOB_METRICS } from '../metrics/metrics.ts'
-import { EDITION, type Edition } from '../edition.ts'
 import { type JobRequest, JobSource } from './job-source.ts'
 import type { Later } from './kad-walks.ts'
 
@@ -86,7 +85,6 @@ export class MachinesPart implements Part, Host {
   #tree: TreePubSub | undefined
   #presence!: Presence
   #source!: JobSource
-  #edition: Edition
   #hoarding!: Hoarding
   #roles = new Map<number, Role>()
   #deferred!: DeferredActions
@@ -104,8 +102,7 @@ export class MachinesPart implements Part, Host {
   /** Undefined if prices are fixed. */
   #prices: Prices | undefined
 
-  constructor(models: MachineModels = {}, edition = EDITION) {
-    this.#edition = edition
+  constructor(models: MachineModels = {}) {
     this.#models = models
   }
 
@@ -154,7 +151,7 @@ export class MachinesPart implements Part, Host {
       nodeOf: (id: PeerId) => this.#peers.nodeOf(id),
       awaySince: (node: number) => this.#presence.awaySince(node)
     }
-    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, this.#later, this.#edition)
+    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, this.#later)
     this.#hoarding = new Hoarding(this, this.#directory, this.#offers)
     this.#providers = Array.from({ length: world.nodes }, (_, node) => node).filter((node) => this.#offers.kindOf(node))
     this.#startPrices()

@@ -14,8 +14,8 @@ import { factoryOf, type Role } from './adversaries.ts'
 import type { MachineModels } from './models.ts'
 import { type Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
+import { protocolOptionsOf } from './protocol-options.ts'
 import { SimRng } from './rng.ts'
-import { protocolOptionsOf } from '../scenario/revision.ts'
 
 export class Peers {
   /** The number of nodes whose state machine has been created. */

@@ -9,7 +9,6 @@ import type { Offers } from './offers.ts'
 import type { Peers } from './peers.ts'
 import type { PubSub } from './pubsub.ts'
 import { LEAVE_MS } from './times.ts'
-import { isCurrent } from '../scenario/revision.ts'
 import { reportAsGone, reportAsSlow } from './liveness.ts'
 
 /** The components that `Presence` updates. */
@@ -72,13 +71,11 @@ export class Presence {
 
   #hang(node: number): void {
     const { peers, host, adverts } = this.#options
-    if (isCurrent(this.#world.scenario)) {
-      // An idle node keeps its connections too, and needs a state machine for what arrives over them.
-      const machine = peers.machine(node)
-      if (!machine.isAlive) machine.start(adverts.beganAt(node))
-      reportAsSlow(host, machine)
-    }
-    peers.existingMachine(node)?.hang()
+    // An idle node keeps its connections too, and needs a state machine for what arrives over them.
+    const machine = peers.machine(node)
+    if (!machine.isAlive) machine.start(adverts.beganAt(node))
+    reportAsSlow(host, machine)
+    machine.hang()
     host.programs.onDown(peers.idOf(node), true)
   }
 
@@ -122,7 +119,7 @@ export class Presence {
   #stopNode(node: number): void {
     const { peers, host, jobMetrics } = this.#options
     const machine = peers.existingMachine(node)
-    if (machine?.isAlive === true && isCurrent(this.#world.scenario)) reportAsGone(host, machine)
+    if (machine?.isAlive === true) reportAsGone(host, machine)
     machine?.crash()
     host.programs.onDown(peers.idOf(node), false)
     jobMetrics().onDown(node)

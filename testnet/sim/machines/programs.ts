@@ -11,7 +11,6 @@ import { exchangeMs, linkBytesPerMs, withExchange } from '../workload/exchange.t
 import type { JobPlan } from '../workload/jobs.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
 import type { WorkHost, ProgramNode } from './work-host.ts'
-import { isCurrent } from '../scenario/revision.ts'
 
 /** The work of one job. Progress is measured in ms of running time with all planned nodes. */
 interface JobWork {
@@ -292,7 +291,7 @@ export class Programs {
 
   #reschedule(program: Program): void {
     // This restarts the checkpoint interval, which a neighbor on another GPU must not do.
-    if (isCurrent(this.#host.world.scenario) && program.sharing === this.#sharingFactor(program)) return
+    if (program.sharing === this.#sharingFactor(program)) return
     this.#rebase(program)
     program.waitsSince = this.#host.kernel.now
     this.#schedule(program)

@@ -1,4 +1,4 @@
-/** Publishes and looks up adverts as current nodes do, by the rules of `protocol/advert`, for both directories. */
+/** Publishes and looks up adverts by the rules of `protocol/advert`, for both directories. */
 import { pick } from '../../../protocol/advert/sample.ts'
 import {
   AdvertSearch,
@@ -17,7 +17,6 @@ import { MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import { Purpose } from '../math/random.ts'
 import type { World } from '../part.ts'
-import { isCurrent, isOldNode } from '../scenario/revision.ts'
 import type { AdvertTable } from './advert-table.ts'
 import type { DhtCosts } from './dht-costs.ts'
 import {
@@ -66,16 +65,6 @@ export class ShardedAdverts {
 
   constructor(world: World, costs: DhtCosts, dht: Dht) {
     this.#context = { world, dht, costs, random: () => world.stream(Purpose.protocol, -401).uniform() }
-  }
-
-  /** Whether a node's lookups take samples. Other nodes read all pages, as 0.6.0 did. */
-  samples(node: number): boolean {
-    return isCurrent(this.#context.world.scenario) && !isOldNode(this.#context.world, node)
-  }
-
-  /** Whether a node publishes through this class. */
-  publishes(node: number): boolean {
-    return this.#context.costs.isLarge && this.samples(node)
   }
 
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
@@ -219,7 +208,7 @@ class SampleLookup {
     const roundMs = arrivesAt - world.kernel.now + world.latency.delayMs(holder, this.#node)
     const rows = this.#rows(holder, shard)
     const matching = rows.filter(({ provider }) => this.#query.fits(provider))
-    const replies = this.#replies(holder, matching, isTopUp)
+    const replies = this.#replies(matching, isTopUp)
     let ms = atMs
     for (const reply of replies) {
       world.deliver(
@@ -240,17 +229,14 @@ class SampleLookup {
     return ms
   }
 
-  #replies(holder: number, matching: Row[], isTopUp: boolean): Row[][] {
-    const { world, random } = this.#context
+  #replies(matching: Row[], isTopUp: boolean): Row[][] {
+    const { random } = this.#context
     const pages = Array.from({ length: Math.ceil(matching.length / MAX_PAGE_SIZE) || 1 }, (_, page) =>
       matching.slice(page * MAX_PAGE_SIZE, (page + 1) * MAX_PAGE_SIZE)
     )
     const request = this.#search.request(isTopUp)
-    if (request === undefined) return pages
-    if (!isOldNode(world, holder))
-      return matching.length <= request.sample.allUpTo ? pages : [pick(matching, request.limit, random, this.#byPrice)]
-    const page = matching.slice(Math.floor(random() * (matching.length + 1))).slice(0, request.limit)
-    return this.#search.needsAllPages(matching.length, page.length, isTopUp) ? [page, ...pages] : [page]
+    if (request === undefined || matching.length <= request.sample.allUpTo) return pages
+    return [pick(matching, request.limit, random, this.#byPrice)]
   }
 
   #rows(holder: number, shard: number): Row[] {

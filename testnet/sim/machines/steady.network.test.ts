@@ -13,9 +13,8 @@ const MINUTE = 60_000
 const GPU = { model: 'A100', vramMib: 40_960, units: 1, microPerGpuHour: 1_000_000 }
 
 /** Small jobs on nodes that crash, hang, leave and are cut off. Some nodes both ask and give. */
-function scenario({ revision, ...jobs }: Pick<Scenario, 'revision'> & Partial<JobsSpec>): Scenario {
+function scenario(jobs: Partial<JobsSpec>): Scenario {
   return testScenario(0, {
-    ...(revision && { revision }),
     phases: { initMs: 0, transitionMs: 0, measureMs: 30 * MINUTE },
     population: [
       { ...UNCONSTRAINED_NODE, name: 'provider', count: 16, gpu: GPU, churn: 0 },
@@ -43,13 +42,7 @@ function scenario({ revision, ...jobs }: Pick<Scenario, 'revision'> & Partial<Jo
 }
 
 const BACKLOG = { everyMs: MINUTE / 2, waitMs: 3 * MINUTE, nodes: { least: 1, most: 4 } }
-const VARIANTS = [
-  {},
-  { calls: true },
-  { revision: 'current' },
-  { revision: 'current', minNodesPart: 0 },
-  { revision: 'current', minNodesPart: 0, ...BACKLOG }
-] as const
+const VARIANTS = [{}, { minNodesPart: 0 }, { minNodesPart: 0, ...BACKLOG }]
 
 for (const variant of VARIANTS)
   test(`a run is the same with and without the shortcut for heartbeats, with ${JSON.stringify(variant)}`, (t) => {

@@ -1,6 +1,5 @@
 /** Submits jobs to the state machines of their requesters. */
-import { isCurrent } from '../scenario/revision.ts'
-import { jobIdentifiers, specOf, currentSpecOf } from '../workload/jobs.ts'
+import { jobIdentifiers, specOf } from '../workload/jobs.ts'
 import type { Directory } from './directory.ts'
 import type { JobRequest, JobSource } from './job-source.ts'
 import type { JobTable } from './job-table.ts'
@@ -36,11 +35,9 @@ export function submitJob({ host, directory, source, table, pastRuns }: Submitte
   const learns = scenario.workload.jobs?.speeds?.learns === true
   const family = learns ? source.speeds?.families[plan.program?.family ?? -1] : undefined
   const { usesRay, prefer, bids } = scenario.workload.jobs ?? {}
-  const spec = isCurrent(scenario)
-    ? { ...currentSpecOf(plan, family, usesRay), ...(prefer && { prefer }), ...(bids && { bidsWanted: bids }) }
-    : specOf(plan, [], 1, family)
+  const spec = { ...specOf(plan, family, usesRay), ...(prefer && { prefer }), ...(bids && { bidsWanted: bids }) }
   const machine = host.machine(node)
-  if (isCurrent(scenario)) reportPastFailures(machine, EPOCH_AT + host.kernel.now)
+  reportPastFailures(machine, EPOCH_AT + host.kernel.now)
   if (pastRuns !== undefined)
     machine.input({ type: 'report', report: { type: 'pastRuns', runs: pastRuns.of(machine.self) } })
   machine.input({ type: 'report', report: { type: 'networkSize', nodes: directory.networkNodes(node) } })

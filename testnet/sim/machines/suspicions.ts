@@ -1,7 +1,6 @@
 /** Measures failure detection, by comparing what nodes conclude from silence with what really happened. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import { type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
-import type { Edition } from '../edition.ts'
 import type { MeasuredWorld } from './job-table.ts'
 
 /** Maps peers to nodes, and reports how long nodes have been offline. */
@@ -12,22 +11,20 @@ export interface NodeStatus {
   awaySince(node: number): number
 }
 
-/** The event code of a lost member in the trace hash. */
+/** The event code of a lost member or lead in the trace hash. */
 export const LOST_TRACE_CODE = 403
 
 export class Suspicions {
   #world: MeasuredWorld
   #nodes: NodeStatus
-  #edition: Edition
   /** For each node, the start time of its last detected outage, so that each outage is sampled once. */
   #detectedOutageStart = new Map<number, number>()
   #partitionedAt = -1
   #isPartitionDetected = false
 
-  constructor(world: MeasuredWorld, nodes: NodeStatus, edition: Edition) {
+  constructor(world: MeasuredWorld, nodes: NodeStatus) {
     this.#world = world
     this.#nodes = nodes
-    this.#edition = edition
   }
 
   onDown(node: number): void {
@@ -36,8 +33,8 @@ export class Suspicions {
 
   onPartition(hasBegun: boolean): void {
     // When one of two overlapping partitions ends, the other keeps its start.
-    if (!hasBegun && this.#edition >= 3) return
-    this.#partitionedAt = hasBegun ? this.#world.kernel.now : -1
+    if (!hasBegun) return
+    this.#partitionedAt = this.#world.kernel.now
     this.#isPartitionDetected = false
   }
 
@@ -52,14 +49,13 @@ export class Suspicions {
   add(line: LogLine, peer: PeerId, observer: number): void {
     const { cause, reasonCode } = line as { cause?: string; reasonCode?: string }
     const isMember = reasonCode === ReasonCode.silent
-    const isLead = this.#edition >= 3 && line.event === 'job:driver-lost' && reasonCode === ReasonCode.leadSilent
+    const isLead = line.event === 'job:driver-lost' && reasonCode === ReasonCode.leadSilent
     if ((cause !== 'provider-lost' && cause !== 'driver-lost') || !(isMember || isLead)) return
     const suspect = this.#nodes.nodeOf(peer)
     if (suspect < 0) return
     const { metrics, kernel } = this.#world
     metrics.count('suspicions')
-    // Released traces have no lost leads.
-    if (isMember) this.#world.trace(LOST_TRACE_CODE, observer, suspect)
+    this.#world.trace(LOST_TRACE_CODE, observer, suspect)
     const since = this.#nodes.awaySince(suspect)
     if (since >= 0) {
       if (this.#detectedOutageStart.get(suspect) === since) return

@@ -179,10 +179,10 @@ test('errors of a generator, and of a latency function in mid-run, name the line
 test("a module that was copied out of a clone still finds Swarm's own files, and no others", async (t) => {
   const path = await writeModule(
     t,
-    // An old path: the file is in sim/math now.
+    // The file is in sim/math.
     "import { Purpose } from '../../sim/random.ts'",
     "import { Sfc32 } from '../../../protocol/rng.ts'",
-    // Also moved. The simulator has a file of the same name.
+    // Also elsewhere. The simulator has a file of the same name.
     "import { EndCause } from '../../../protocol/messages.ts'",
     'const isThere = typeof Sfc32 === "function" && EndCause.succeeded === "succeeded"',
     'export const latency = () => () => Purpose.latency + (isThere ? 40 : 0)'

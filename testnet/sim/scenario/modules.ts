@@ -17,7 +17,7 @@ export type Request =
   | { kind: 'lookup'; node: number; target?: number }
   | { kind: 'record'; node: number; key?: number }
   | { kind: 'gossip'; node: number; sizeBytes: number }
-  /** `models` are the accepted GPUs, with `revision: current`. Default: any. */
+  /** `models` are the accepted GPUs. Default: any. */
   | { kind: 'job'; node: number; nodes: number; durationMs: number; models?: string[] }
 
 /** An interval during which a node is online, in simulated ms. `toMs` is exclusive. */

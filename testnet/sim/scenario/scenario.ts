@@ -18,7 +18,7 @@ export interface Phases {
 
 /**
  * NAT types. `public` nodes accept connections and relay for the others, which are behind NAT: `easy` allows hole
- * punching, `hard` maps each peer to a different port, and `blocked` blocks outbound UDP. `relay` is a legacy alias of
+ * punching, `hard` maps each peer to a different port, and `blocked` blocks outbound UDP. `relay` is another name for
  * `easy`.
  */
 export const NATS = ['public', 'easy', 'hard', 'blocked'] as const
@@ -46,8 +46,6 @@ export interface NodeClass {
   relayBytesPerMs?: number
   /** Index into `Scenario.churn`. -1: always online. */
   churn: number
-  /** Whether these nodes have not been upgraded: see `isOldNode`. */
-  isOld?: boolean
 }
 
 /** A node's default relay bandwidth (the `relayMbps` setting): 20 Mbit/s. */
@@ -195,8 +193,6 @@ export interface WorkloadSpec {
     speeds?: SpeedsSpec
     /** Data that the members of a job exchange. Absent: none. */
     exchange?: ExchangeSpec
-    /** Without a revision: whether providers keep queues, as in release 0.3. */
-    calls?: boolean
   }
 }
 
@@ -216,8 +212,6 @@ export interface Scenario {
   name: string
   /** The level of realism. S: models and protocol state machines; R: real libp2p in virtual time; T: real processes. */
   level: 'S' | 'R' | 'T'
-  /** Absent: the protocol and models of earlier releases (`revision.ts`). */
-  revision?: 'current'
   seed: number
   phases: Phases
   population: NodeClass[]

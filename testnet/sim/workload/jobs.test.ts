@@ -56,9 +56,9 @@ test('a workload module can set the number of nodes and the duration', (t) => {
 
 test('the specification of a job has its nodes, a long enough term, and GPUs only if wanted', (t) => {
   const plan = drawPlan(SPEC, 255, stream())
-  const { needs } = specOf(plan, [])
+  const { needs } = specOf(plan)
   t.is(needs.nodes, plan.nodes)
   t.is(needs.minNodes, plan.minNodes)
   t.true(needs.termMs > 6 * plan.durationMs)
-  t.is(specOf(plan, [], 0).needs.gpus, undefined)
+  t.is(specOf({ ...plan, gpus: 0 }).needs.gpus, undefined)
 })

@@ -107,59 +107,47 @@ export function drawPlan(spec: JobsSpec, number: number, stream: Stream, overrid
 }
 
 /**
- * The specification that the requester submits.
- * @param models accepted GPUs; empty for any
- * @param gpus GPUs per member; with 0, providers without GPUs match too
+ * The specification that the requester submits. With a time limit, that is all that a scheduler knows of its duration.
  * @param family the program family under which requesters learn speeds; empty to disable learning
  */
-export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): JobSpec {
-  const { nodes, minNodes, durationMs, exchange, waitMs } = plan
-  const computeSpeed = plan.program?.slowest ?? 1
-  const slowest =
-    exchange === undefined ? computeSpeed : withExchange(computeSpeed, exchange.everyMs, exchange.longestMs)
-  const longestMs = durationMs / slowest
+export function specOf(plan: JobPlan, family = '', usesRay = true): JobSpec {
+  const { nodes, minNodes, gpus, models = [], durationMs, limitMs, waitMs } = plan
+  const needs = {
+    ...PLAIN_PROGRAM,
+    nodes,
+    gpus: gpus === 0 ? undefined : { models, minMemoryGb: 0, maxMemoryGb: 0, count: gpus },
+    cpus: 1,
+    memoryMib: 512,
+    region: '',
+    maxPriceMicroPerGpuHour: 0,
+    acceptClaimed: false,
+    archiveBytes: ARCHIVE_BYTES,
+    durationMs: limitMs === undefined ? durationMs : 0,
+    termMs: Math.min(MAX_TERM_MS, limitMs ?? ampleTermMs(plan)),
+    ray: usesRay ? '' : NO_RAY,
+    python: '',
+    minNodes,
+    ...(family === '' ? {} : { family })
+  }
   return {
     name: `job ${plan.number}`,
-    needs: {
-      ...PLAIN_PROGRAM,
-      nodes,
-      gpus: gpus === 0 ? undefined : { models, minMemoryGb: 0, maxMemoryGb: 0, count: gpus },
-      cpus: 1,
-      memoryMib: 512,
-      region: '',
-      maxPriceMicroPerGpuHour: 0,
-      acceptClaimed: false,
-      archiveBytes: ARCHIVE_BYTES,
-      durationMs,
-      termMs: Math.min(MAX_TERM_MS, MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
-      ray: '',
-      python: '',
-      minNodes,
-      ...(family === '' ? {} : { family })
-    },
+    needs: plan.isTotal ? withTotalGpus(needs, gpus) : needs,
     command: ['python', 'train.py'],
     archive: { sha256: 'a'.repeat(64), sizeBytes: ARCHIVE_BYTES },
     waitMs,
     dryRun: false,
-    confirm: false
-  }
-}
-
-/** The specification as today's nodes submit it. With a time limit, that is all that a scheduler knows of its duration. */
-export function currentSpecOf(plan: JobPlan, family = '', usesRay = true): JobSpec {
-  const { needs, ...spec } = specOf(plan, plan.models ?? [], plan.gpus, family)
-  const times =
-    plan.limitMs === undefined
-      ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
-      : { termMs: Math.min(MAX_TERM_MS, plan.limitMs), durationMs: 0 }
-  const ray = usesRay ? '' : NO_RAY
-  const current = { ...needs, ...times, ray }
-  return {
-    ...spec,
-    needs: plan.isTotal ? withTotalGpus(current, plan.gpus) : current,
+    confirm: false,
     outlastsSilence: true,
     prices: []
   }
+}
+
+/** The term of a job without a time limit: enough on the slowest provider, and at least a real node's default. */
+function ampleTermMs({ durationMs, exchange, program }: JobPlan): number {
+  const computeSpeed = program?.slowest ?? 1
+  const slowest =
+    exchange === undefined ? computeSpeed : withExchange(computeSpeed, exchange.everyMs, exchange.longestMs)
+  return Math.max(DEFAULT_TERM_MS, MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * (durationMs / slowest)))
 }
 
 /** Derives the job id and trace id from the requester and the job's number. */
