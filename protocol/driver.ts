@@ -12,7 +12,6 @@ import { isDurable } from './journal.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import type { Decision, JournalRecord, StateMachine, Moment } from './state-machine.ts'
-import { hasRevision, Revision } from './revision.ts'
 
 /** `S` is the state machine's state type, and `R` its record type. */
 export interface DriverOptions<S, R extends JournalRecord> {
@@ -26,8 +25,6 @@ export interface DriverOptions<S, R extends JournalRecord> {
   world: (effect: Effect) => void
   /** Called after each transition with the new state, before its effects. */
   onState?: ((state: S) => void) | undefined
-  /** Earlier revisions deliver stale timers. Default: the current one. */
-  revision?: Revision | undefined
 }
 
 /** A transition whose effects wait until journal entry number `entry` is persisted. */
@@ -116,7 +113,6 @@ export class Driver<S, R extends JournalRecord> {
 
   /** Whether an effect that still waits for the store replaces or clears this timer. */
   #isStale(key: string): boolean {
-    if (!hasRevision(this.#options, Revision.current)) return false
     for (let pending = this.#first; pending !== undefined; pending = pending.next) {
       for (const effect of pending.effects)
         if ((effect.type === 'setTimer' || effect.type === 'clearTimer') && effect.key === key) return true

@@ -44,7 +44,7 @@ export interface JobSpec {
   replaceSlow?: boolean
   /**
    * Whether the job is worth running while its providers cannot reach the requester (README, section 9). False for
-   * replicas and dev sessions. Absent in jobs of older versions.
+   * replicas and dev sessions.
    */
   outlastsSilence?: boolean
   /**
@@ -54,7 +54,7 @@ export interface JobSpec {
   isRetried?: boolean
   /** The most money that all its leases may cost together. Default: only the monthly limit applies. */
   maxCostMicro?: number
-  /** The providers' prices at submission. Empty until a search has found some. Absent in jobs of older versions. */
+  /** The providers' prices at submission. Empty until a search has found some. Absent if they were not recorded. */
   prices?: PriceRange[]
   /** Whether the job rejects bids above the highest of `prices`. */
   hasCeiling?: boolean
@@ -92,8 +92,7 @@ export interface AudienceRule {
   /** `friends` includes `mine`. */
   group?: 'mine' | 'friends'
   /**
-   * Friend names as in `Contacts.friends`, or the name for attested machines. Older versions treat the latter as an
-   * unknown friend.
+   * Friend names as in `Contacts.friends`, or the name for attested machines.
    */
   names: string[]
   peers: PeerId[]

@@ -1,6 +1,6 @@
 /**
- * The journal's format: which records are kept, how a state is computed from them, and their serialization, which older
- * and newer versions can read. Storage is handled by `node/core/store/`.
+ * The journal's format: which records are kept, how a state is computed from them, and their serialization.
+ * Storage is handled by `node/core/store/`.
  */
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'

@@ -37,7 +37,7 @@ export interface ProviderSettings extends ChargeSettings {
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
   maxTermMs: number
-  /** Caps how long a job keeps its units while its requester is offline. 0: no cap. Absent: behaves as 0.5.0 did. */
+  /** Caps how long a job keeps its units while its requester is offline. 0 or absent: no cap. */
   maxOrphanMs?: number
   maxArchiveBytes: number
   /** Whether requesters may open a shell or a connection into their running jobs. Default: true. */

@@ -8,7 +8,6 @@ import type { Hash } from './messages/envelope.ts'
 import type { Commit, Digest, PeerId, Signed } from './messages/messages.ts'
 import type { Rng } from './rng.ts'
 import type { VoucherSigner } from './payment/channel.ts'
-import type { Revision } from './revision.ts'
 
 /** The time of a transition. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
 export interface Moment {
@@ -44,8 +43,6 @@ export interface PeerOptions {
   self: PeerId
   hash: Hash
   commitDigest: (commit: Signed<Commit>) => Digest
-  /** Default: the current one, which nodes run. */
-  revision?: Revision
   /** The length of a day in the queues' rules, for simulations in compressed time. */
   dayMs?: number
   /** Absent: this peer uses no payment channels. */

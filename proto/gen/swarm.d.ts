@@ -1861,9 +1861,6 @@ export namespace swarm {
         /** Turn claimInMs. */
         claimInMs?: (number|null);
 
-        /** Turn withdrawsClaim. */
-        withdrawsClaim?: (boolean|null);
-
         /**
          * Encodes the specified Turn message. Does not implicitly {@link swarm.Turn.verify|verify} messages.
          * @param message Turn message or plain object to encode
@@ -1913,9 +1910,6 @@ export namespace swarm {
 
             /** Turn claimInMs */
             claimInMs?: (number|null);
-
-            /** Turn withdrawsClaim */
-            withdrawsClaim?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3748,9 +3742,6 @@ export namespace swarm {
         /** Terms resultBytes. */
         resultBytes: number;
 
-        /** Terms paysGrace. */
-        paysGrace?: (boolean|null);
-
         /** Terms advanceMs. */
         advanceMs?: (number|null);
 
@@ -3827,9 +3818,6 @@ export namespace swarm {
 
             /** Terms resultBytes */
             resultBytes?: (number|null);
-
-            /** Terms paysGrace */
-            paysGrace?: (boolean|null);
 
             /** Terms advanceMs */
             advanceMs?: (number|null);
@@ -4191,9 +4179,6 @@ export namespace swarm {
         /** Commit amendment. */
         amendment?: (swarm.Amendment.$Properties|null);
 
-        /** Commit readsScalars. */
-        readsScalars?: (boolean|null);
-
         /** Commit split. */
         split?: (swarm.CommitSplit.$Properties|null);
 
@@ -4300,9 +4285,6 @@ export namespace swarm {
 
             /** Commit amendment */
             amendment?: (swarm.Amendment.$Properties|null);
-
-            /** Commit readsScalars */
-            readsScalars?: (boolean|null);
 
             /** Commit split */
             split?: (swarm.CommitSplit.$Properties|null);

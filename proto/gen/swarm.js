@@ -3731,19 +3731,12 @@ Turn.prototype.queuedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.sinceAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.inUse = 0;
 Turn.prototype.claimInMs = null;
-Turn.prototype.withdrawsClaim = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Turn.prototype, "_claimInMs", {
 get: $util.oneOfGetter($oneOfFields = ["claimInMs"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Turn.prototype, "_withdrawsClaim", {
-get: $util.oneOfGetter($oneOfFields = ["withdrawsClaim"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3762,8 +3755,6 @@ if (message.inUse != null && $Object.hasOwnProperty.call(message, "inUse") && me
 writer.uint32(24).uint32(message.inUse);
 if (message.claimInMs != null && $Object.hasOwnProperty.call(message, "claimInMs"))
 writer.uint32(32).uint64(message.claimInMs);
-if (message.withdrawsClaim != null && $Object.hasOwnProperty.call(message, "withdrawsClaim"))
-writer.uint32(40).bool(message.withdrawsClaim);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3831,13 +3822,6 @@ message.claimInMs = reader.uint64();
 message._claimInMs = "claimInMs";
 continue;
 }
-case 5: {
-if (wireType !== 0)
-break;
-message.withdrawsClaim = reader.bool();
-message._withdrawsClaim = "withdrawsClaim";
-continue;
-}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3899,8 +3883,6 @@ else if (typeof message.claimInMs === "number")
 object.claimInMs = options.longs === $String ? $String(message.claimInMs) : message.claimInMs;
 else
 object.claimInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.claimInMs) : options.longs === $Number ? new $util.LongBits(message.claimInMs.low >>> 0, message.claimInMs.high >>> 0).toNumber(true) : message.claimInMs;
-if (message.withdrawsClaim != null && $Object.hasOwnProperty.call(message, "withdrawsClaim"))
-object.withdrawsClaim = message.withdrawsClaim;
 return object;
 };
 
@@ -7425,19 +7407,12 @@ Terms.prototype.retentionMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.graceMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.holdMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-Terms.prototype.paysGrace = null;
 Terms.prototype.advanceMs = null;
 Terms.prototype.unattended = null;
 Terms.prototype.outageMs = null;
 Terms.prototype.packsBackups = null;
 
 let $oneOfFields;
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Terms.prototype, "_paysGrace", {
-get: $util.oneOfGetter($oneOfFields = ["paysGrace"]),
-set: $util.oneOfSetter($oneOfFields)
-});
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_advanceMs", {
@@ -7492,8 +7467,6 @@ if (message.outageMs != null && $Object.hasOwnProperty.call(message, "outageMs")
 writer.uint32(80).uint64(message.outageMs);
 if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
 writer.uint32(88).bool(message.packsBackups);
-if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
-writer.uint32(1040).bool(message.paysGrace);
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 writer.uint32(1080).bool(message.unattended);
 if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
@@ -7610,13 +7583,6 @@ if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : va
 message.resultBytes = value;
 else
 delete message.resultBytes;
-continue;
-}
-case 130: {
-if (wireType !== 0)
-break;
-message.paysGrace = reader.bool();
-message._paysGrace = "paysGrace";
 continue;
 }
 case 140: {
@@ -7791,8 +7757,6 @@ else
 object.outageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.outageMs) : options.longs === $Number ? new $util.LongBits(message.outageMs.low >>> 0, message.outageMs.high >>> 0).toNumber(true) : message.outageMs;
 if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
 object.packsBackups = message.packsBackups;
-if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
-object.paysGrace = message.paysGrace;
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 object.unattended = message.unattended;
 if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
@@ -8302,7 +8266,6 @@ Commit.prototype.storage = $util.emptyArray;
 Commit.prototype.image = null;
 Commit.prototype.relayCommit = null;
 Commit.prototype.amendment = null;
-Commit.prototype.readsScalars = null;
 Commit.prototype.split = null;
 Commit.prototype.maxNodes = null;
 Commit.prototype.totalGpus = null;
@@ -8318,12 +8281,6 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_amendment", {
 get: $util.oneOfGetter($oneOfFields = ["amendment"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Commit.prototype, "_readsScalars", {
-get: $util.oneOfGetter($oneOfFields = ["readsScalars"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -8401,8 +8358,6 @@ if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus
 writer.uint32(168).uint32(message.totalGpus);
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 $root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
-if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
-writer.uint32(704).bool(message.readsScalars);
 if (message.split != null && $Object.hasOwnProperty.call(message, "split"))
 $root.swarm.CommitSplit.encode(message.split, writer.uint32(882).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -8597,13 +8552,6 @@ message.amendment = $root.swarm.Amendment.decode(reader, reader.size(), $undefin
 message._amendment = "amendment";
 continue;
 }
-case 88: {
-if (wireType !== 0)
-break;
-message.readsScalars = reader.bool();
-message._readsScalars = "readsScalars";
-continue;
-}
 case 110: {
 if (wireType !== 2)
 break;
@@ -8731,8 +8679,6 @@ if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus
 object.totalGpus = message.totalGpus;
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
-if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
-object.readsScalars = message.readsScalars;
 if (message.split != null && $Object.hasOwnProperty.call(message, "split"))
 object.split = $root.swarm.CommitSplit.toObject(message.split, options, _depth + 1);
 return object;

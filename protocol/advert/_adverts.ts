@@ -29,7 +29,7 @@ export function advertBody(changes: Partial<ResourceAdvert> = {}): ResourceAdver
     freeUnits: 1,
     diskMib: 100_000,
     priceMicroPerGpuHour: 1000,
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
+    versions: { swarm: '0.9.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
     addrs: [],
     ttlMs: 600_000,
     notes: {},

@@ -3,8 +3,7 @@ import { survivesAbsenceMs, UNATTENDED_TERMS } from './absence.ts'
 
 const HOUR_MS = 3_600_000
 
-test('a provider of 0.5.0 keeps an unattended job for an hour, and a newer friend for its term', (t) => {
-  t.is(survivesAbsenceMs(UNATTENDED_TERMS, undefined), HOUR_MS)
+test('a friend keeps an unattended job for its term', (t) => {
   t.is(survivesAbsenceMs(UNATTENDED_TERMS, { knowsRequester: true, maxMs: 0 }), Infinity)
 })
 

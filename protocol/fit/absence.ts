@@ -6,17 +6,16 @@ import type { AbsencePolicy } from '../messages/market.ts'
 export type AbsenceTerms = Pick<Terms, 'orphanMs' | 'unattended'>
 
 /**
- * Requests that the lease survive for its whole term. Providers up to 0.5.0 read only `orphanMs`, so it is set to the
- * maximum that they accept.
+ * Requests that the lease survive for its whole term. `orphanMs` then only limits how long a member stays without
+ * both the requester and the lead, and is set to its maximum.
  */
 export const UNATTENDED_TERMS: AbsenceTerms = Object.freeze({ orphanMs: TERMS_BOUNDS.orphanMs[1], unattended: true })
 
 /**
  * How long the requester can be offline before another job may evict the lease. Infinity means never.
- * @param policy from the provider's bid or grant; absent up to 0.5.0
+ * @param policy from the provider's bid or grant
  */
 export function survivesAbsenceMs({ orphanMs, unattended }: AbsenceTerms, policy: AbsencePolicy | undefined): number {
-  if (policy === undefined) return orphanMs
-  const unattendedMs = policy.knowsRequester ? Infinity : DEFAULT_TERMS.orphanMs
-  return Math.min(unattended === true ? unattendedMs : orphanMs, policy.maxMs || Infinity)
+  const unattendedMs = policy?.knowsRequester === true ? Infinity : DEFAULT_TERMS.orphanMs
+  return Math.min(unattended === true ? unattendedMs : orphanMs, policy?.maxMs || Infinity)
 }

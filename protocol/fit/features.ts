@@ -35,18 +35,9 @@ export const Feature = {
   /** The job fails if its installed packages differ from its project's. */
   strict: 'strict',
   // Unread, and about to go.
-  advance: 'advance',
   elasticRay: 'elastic-ray',
   jointBackups: 'joint',
-  leadFiles: 'lead-files',
-  outages: 'outages',
-  paidGrace: 'paid-grace',
-  rayOnDemand: 'ray-on-demand',
-  slurmSignal: 'slurm-signal',
-  subdir: 'cwd',
-  sync: 'sync',
-  totalGpus: 'total',
-  urls: 'urls'
+  outages: 'outages'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 

@@ -11,7 +11,7 @@ test('a job with a model of a hub fits only providers that say that they fetch f
   t.is(hubMismatch({ hub: true }, {})?.code, RefusalCode.hub)
 })
 
-test('the bid of an older version, which knows nothing of hubs, is left out', (t) => {
+test('the bid of a provider that uses no hub is left out', (t) => {
   const unit: UnitOffer = {
     unit: 'cpu-0',
     model: 'cpu',

@@ -13,7 +13,7 @@ test('a job with an image fits only providers that run images, on a processor fo
   t.like(imageMismatch({ image }, { images: true, arch: 'arm64' }), { asked: 'x64', have: 'arm64' })
 })
 
-test('packages fit systems with the same C library or a newer one, and no provider of an older version', (t) => {
+test('packages fit systems with the same C library or a newer one, and no provider that states none', (t) => {
   const packages = { ...image, host: '', libc: '2.36' }
   const codeOf = (have: Partial<Versions>) =>
     imageMismatch({ image: packages }, { images: true, arch: 'x64', ...have })?.code
@@ -28,7 +28,7 @@ test('packages fit systems with the same C library or a newer one, and no provid
   t.is(registryMismatch({ image: packages }, ['off'])?.code, RefusalCode.packages)
 })
 
-test('the bid of an older version, which would run the program without its image, is left out', (t) => {
+test('the bid of a provider that runs no images is left out', (t) => {
   const unit: UnitOffer = {
     unit: 'cpu-0',
     model: 'cpu',

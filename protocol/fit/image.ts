@@ -19,8 +19,7 @@ export function isContainerImage(image: ImageNeed | undefined): boolean {
 }
 
 /**
- * Why a provider cannot run the job's image: it does not support images, is so old that it would ignore the image, or
- * has another CPU architecture.
+ * Why a provider cannot run the job's image: it does not support images, or has another CPU architecture.
  */
 export function imageMismatch(
   { image }: ImageNeeds,
@@ -70,8 +69,7 @@ export function noteMismatch(needs: ImageNeeds, notes: Readonly<Record<string, s
 }
 
 /**
- * Returns a mismatch if the job needs datasets from a model hub, and the provider has disabled hub downloads or
- * predates them. An older provider would ask the requester for files that the requester does not have.
+ * Returns a mismatch if the job needs datasets from a model hub, and the provider has disabled hub downloads.
  */
 export function hubMismatch(
   { hub: asked = false }: Pick<Requirements, 'hub'>,

@@ -40,7 +40,7 @@ test('an address has no credentials, no query and no second word', (t) => {
   for (const text of ['torch', 'pytorch=', 'pytorch=a=b', 'https://h/ x']) t.false(isIndexEntry(text), text)
 })
 
-test('a provider says which index it does not allow, and one of an older version does not fit', (t) => {
+test('a provider says which index it does not allow', (t) => {
   const needs = { index: CU130, extraIndexes: ['https://pypi.example/simple'] }
   t.like(forbiddenIndex(needs, ['pytorch']), { field: 'index', asked: 'https://pypi.example/simple', have: 'pytorch' })
   t.is(forbiddenIndex({}, []), undefined)

@@ -11,7 +11,7 @@ export interface Mismatch {
 
 export type MismatchFields = Omit<Mismatch, 'code'>
 
-/** One refusal as a sentence and as fields. Older nodes and journals have no fields, so read them with `mismatchIn`. */
+/** One refusal as a sentence and as fields. It has no fields if the refusal named none. */
 export interface RefusalExample {
   example: string
   mismatch?: MismatchFields

@@ -6,7 +6,7 @@ import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer, type V
 import { isDataCenterClass } from './gpu-models.ts'
 import type { Mismatch } from './mismatch.ts'
 
-/** Shown if a provider does not report its driver, as in older versions. */
+/** Shown if a provider does not report its driver. */
 export const UNSTATED = 'does not say'
 
 /** A version such as `13.0` or `580.65.06`. */

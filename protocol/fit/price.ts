@@ -28,11 +28,7 @@ export function priceMismatch(
   return maxPrice !== 0 && price > maxPrice ? mismatch(RefusalCode.price, field, maxPrice, price) : undefined
 }
 
-/**
- * A provider's refusal of a job that offers no money, or the wrong currency. Release 0.4.0 does not support money and
- * prints the detail verbatim, so the advice goes in `asked`. Release 0.5.0 reads the currency from `have`.
- */
+/** A provider's refusal of a job that offers no money, or the wrong currency. */
 export function currencyMismatch(offered: Currency | undefined, charged: Currency): Mismatch {
-  const advice = `no money [to pay, update to Swarm 0.5 or later, and run \`swarm limit 50${charged}\`]`
-  return mismatch(RefusalCode.price, 'currency', offered ?? advice, charged)
+  return mismatch(RefusalCode.price, 'currency', offered ?? 'no money', charged)
 }

@@ -1,6 +1,6 @@
 /**
  * Packed jobs share a CPU unit (README, section 6.3). Each leases a slot, such as `cpu:0/2`, with the cores and memory
- * that it requested. Receipts, proofs and older peers treat a slot like any other unit.
+ * that it requested. Receipts and proofs treat a slot like any other unit.
  */
 import type { Requirements, UnitId, UnitOffer } from '../messages/messages.ts'
 import { isGpu } from './units.ts'

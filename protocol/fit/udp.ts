@@ -11,10 +11,10 @@ export const RELAYS_NOTE = 'relays'
 export const UDP_ADVICE =
   'allow inbound UDP on one of them (UPnP, or a forwarded port), or add a node with a public address to the network as a relay'
 
-/** A provider's self-reported UDP reachability. Older versions report none. */
+/** A provider's self-reported UDP reachability. */
 export type UdpReport = Pick<Bid, 'udp' | 'relays'>
 
-/** Omits unknown fields, so that the encoding of messages without them is unchanged. */
+/** Omits what is unknown. */
 export function udpReport({ udp = '', relays = 0 }: UdpReport): UdpReport {
   return { ...(udp === '' ? {} : { udp }), ...(relays === 0 ? {} : { relays }) }
 }

@@ -73,7 +73,7 @@ export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): Un
 }
 
 /**
- * The units that a CPU job may use. Small machines and older versions offer only GPU units, so it gets one of those.
+ * The units that a CPU job may use. Small machines offer only GPU units, so it gets one of those.
  */
 function unitsForCpuJob(free: UnitOffer[], all: readonly UnitOffer[]): UnitOffer[] {
   return all.every(isGpu) ? free : filtered(free, (unit) => !isGpu(unit))

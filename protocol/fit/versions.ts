@@ -28,8 +28,7 @@ export function pythonMismatch({ python }: Pick<Requirements, 'python'>, version
 }
 
 /**
- * The versions that a provider reports for a job that fits it. `python` is the version that the job gets, as older
- * requesters expect.
+ * The versions that a provider reports for a job that fits it. `python` is the version that the job gets.
  */
 export function versionsFor({ python }: Pick<Requirements, 'python'>, versions: Versions): Versions {
   const { pythons: _, ...rest } = versions
@@ -42,7 +41,7 @@ export type VersionNeeds = Pick<Requirements, 'ray' | 'requirements' | 'image'>
 /**
  * Groups providers whose versions are compatible. Ray refuses other minor versions, and pickles break across minor
  * versions of Python. Ray's version is ignored if it is unused, and all versions are equal inside an image. With a
- * requirements file the architecture matters too, since older versions resolve dependencies for only one.
+ * requirements file the architecture matters too, since a lead without uv resolves dependencies for only one.
  * @returns the single-architecture groups, then the mixed groups as a fallback
  */
 export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {

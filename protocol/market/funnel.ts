@@ -14,9 +14,9 @@ export const NO_PROVIDER_FIELD = 'offer'
  * belong to the latest offer.
  */
 export interface Funnel extends ReturnType<typeof emptyFunnel> {
-  /** Matching bids from providers that cannot reach the chosen group over UDP. Absent in older journals. */
+  /** Matching bids from providers that cannot reach the chosen group over UDP. */
   excludedByUdp?: number
-  /** An example refusal for each code. Absent in older journals. */
+  /** An example refusal for each code. */
   examples?: Partial<Record<RefusalCode, string>>
   mismatches?: Partial<Record<RefusalCode, MismatchFields>>
   /** Matching pools. `room` is how many more providers each could start. They count as `busy` refusals. */

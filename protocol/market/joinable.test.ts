@@ -47,7 +47,7 @@ test('two providers can be joined if a packet of one gets in at the other, or a 
   t.false(joins(HARD, HARD))
   t.true(joins(EASY, RELAYED))
   t.true(joins(HARD, RELAYED))
-  t.true(joins(HARD, {}), 'an older version does not say, and is tried')
+  t.true(joins(HARD, {}), 'one that does not say is tried')
 })
 
 test('a gang has the best providers of which any two can be joined, and the others are counted', (t) => {

@@ -3,7 +3,6 @@ import { RefusalCode } from '../messages/messages.ts'
 import { ownValue } from '../own-value.ts'
 import type { RefusalExample } from '../fit/mismatch.ts'
 import { FIELD_LABELS } from '../fit/nvidia.ts'
-import { mismatchIn } from '../older-texts.ts'
 
 /** Labels for the codes that are not already readable. */
 const LABELS: Readonly<Record<string, string>> = Object.freeze({
@@ -54,10 +53,11 @@ const HIDDEN_FIELDS: ReadonlySet<string> = new Set([
 ])
 
 /** Rewords `python: asked 3.13, have 3.12` as `needs Python 3.13, has 3.12`. Empty if it adds nothing to the code. */
-export function rewordMismatch(refusal: RefusalExample): string {
-  const { field, asked, have } = mismatchIn(refusal)
+export function rewordMismatch({ example, mismatch }: RefusalExample): string {
+  if (mismatch === undefined) return example
+  const { field, asked, have } = mismatch
   // The example of a labeled field is already in the user's words.
-  if (field === '' || (refusal.mismatch !== undefined && Object.hasOwn(FIELD_LABELS, field))) return refusal.example
+  if (field === '' || Object.hasOwn(FIELD_LABELS, field)) return example
   if (HIDDEN_FIELDS.has(field)) return ''
   if (asked === '' || field === 'runtime') return have
   return `needs ${ownValue(VALUE_PREFIXES, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`

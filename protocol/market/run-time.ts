@@ -10,7 +10,7 @@ export interface RunTime {
   ms: number
   leastMs: number
   mostMs: number
-  /** The interval's half-width in standard deviations. Absent in plans from older versions. */
+  /** The interval's half-width in standard deviations. Absent if it was not recorded. */
   spread?: number
 }
 

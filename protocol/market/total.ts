@@ -8,7 +8,7 @@ export interface Portion {
   price: number
 }
 
-/** The counts in an answer. An older provider states none, and counts as one GPU. */
+/** The counts in an answer. A refusal that states none counts as one GPU. */
 export function countsOf(answer: Bid | Refusal): GpuCount[] {
   const gpuCounts = [...new Map(answer.gpuCounts?.map((each) => [each.count, each])).values()]
   if (answer.type === 'refusal') {

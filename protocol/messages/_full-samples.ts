@@ -1,6 +1,6 @@
 /**
- * The samples with the fields that came after 0.3.0, for the golden vectors. Other tests build on `_samples.ts`, where
- * these fields would change what a job asks for. The values are arbitrary and must never change.
+ * The samples with all optional fields, for the golden vectors. Other tests build on `_samples.ts`, where these fields
+ * would change what a job asks for. The values are arbitrary.
  */
 import { alice, bob, signedSample } from './_samples.ts'
 import type { Commit, Message, MessageType, Requirements, Signed, Versions } from './messages.ts'
@@ -10,6 +10,7 @@ const sync: SyncState = { started: true, notes: ['5 steps a round'], lost: [alic
 
 const payment = { currency: 'USD', chain: 'base' }
 const absence = { knowsRequester: true, maxMs: 7_200_000 }
+const diagnosis = { differences: ['no numpy'], setupSummary: 'exit code 2', isTorchBuild: true }
 const payee = { receiver: `0x${'1a'.repeat(20)}`, authorizer: `0x${'2b'.repeat(20)}` }
 const voucher = { totalMicro: 5_000_000_000, signature: `0x${'3c'.repeat(65)}` }
 
@@ -17,8 +18,6 @@ function fullVersions(versions: Versions): Versions {
   return {
     ...versions,
     pythons: ['3.12', '3.13'],
-    forgets: true,
-    relayCommit: true,
     features: ['setup', 'volumes'],
     sandbox: 'userns',
     lacks: 'wireguard'
@@ -32,7 +31,6 @@ function fullNeeds(needs: Requirements): Requirements {
       gpus: { ...needs.gpus, compatDrivers: '535,570', ptx: { compute: '10.0', driver: '595' }, ptxFromLock: true }
     }),
     forget: true,
-    relayCommit: true,
     features: ['volumes'],
     packed: true,
     divisible: true,
@@ -59,14 +57,11 @@ function fullCommit(commit: Commit): Commit {
     })),
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
-    readsScalars: true,
     terms: {
       ...commit.terms,
-      paysGrace: true,
       advanceMs: 7_200_000,
       unattended: true,
-      outageMs: 360_000,
-      packsBackups: true
+      outageMs: 360_000
     },
     maxNodes: 8,
     totalGpus: 6,
@@ -107,7 +102,7 @@ function full(body: Message): Message {
         needs: fullNeeds(body.needs),
         asksPrice: true,
         isInquiry: true,
-        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4, withdrawsClaim: true }
+        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4 }
       }
     case 'refusal':
       return {
@@ -145,9 +140,14 @@ function full(body: Message): Message {
         unitsInUse: 3
       }
     case 'finish':
-      return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
+      return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script', diagnosis } }
     case 'leaseEnd':
-      return { ...body, reasonCode: 'of-newer-version', observed: { launchedAlone: true, databases: ['out/a.db'] } }
+      return {
+        ...body,
+        reasonCode: 'of-newer-version',
+        diagnosis,
+        observed: { launchedAlone: true, databases: ['out/a.db'] }
+      }
     case 'release':
       return { ...body, lostEpoch: 7 }
     case 'members':

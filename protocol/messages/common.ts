@@ -58,7 +58,7 @@ export interface GpuRequest {
   minCompute?: string
   /**
    * Also accepts providers that do not report their driver. Set when `minDriver` is derived from the job's packages, so
-   * that such jobs still run on older providers.
+   * that a guess excludes no provider.
    */
   driverIfKnown?: boolean
   /**
@@ -74,7 +74,7 @@ export interface GpuRequest {
   compatDrivers?: string
   /**
    * From this compute capability on, the job's packages have kernels only as PTX, which takes this driver to compile.
-   * Older providers ignore it, so the requester also checks adverts and bids.
+   * A large offer omits it, so the requester also checks adverts and bids.
    */
   ptx?: { compute: string; driver: string }
   /** Asks the provider to derive `ptx` from the lock, since the requester does not know all of the job's packages. */
@@ -173,13 +173,12 @@ export interface Requirements {
   /** Whether providers must delete all of the job's data afterwards. */
   forget?: boolean
   /**
-   * Set if the job does not appear to use Ray, so providers may start Ray on demand. Older providers start it
-   * immediately.
+   * Set if the job does not appear to use Ray, so providers may start Ray on demand.
    */
   rayOnDemand?: boolean
-  /** `any`, `full`, or a comma-separated list of guarantees (`protocol/fit/isolation.ts`). Older requesters omit it. */
+  /** `any`, `full`, or a comma-separated list of guarantees (`protocol/fit/isolation.ts`). Default: `any`. */
   isolation?: string | undefined
-  /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
+  /** The job may share a CPU unit with others. A provider without `packing` gives it the whole unit. */
   packed?: boolean | undefined
   /** The job is a worker of a map, which its requester returns for a `Rival`. */
   divisible?: boolean | undefined
@@ -187,7 +186,7 @@ export interface Requirements {
   isService?: boolean | undefined
   /** How the members' training processes synchronize. If absent, the program handles it. */
   sync?: SyncMode | undefined
-  /** The features that providers must support. See `Feature`. */
+  /** What providers must have, and options of the job. See `Feature`. */
   features?: string[]
   /**
    * Whether members must show tunnel relays `Commit.relayCommit`, a copy of the Commit message without the job's
@@ -240,7 +239,7 @@ export interface Dataset {
   name: string
   manifest: Blob
   sizeBytes: number
-  /** Other peers that store it as the result of an earlier job. Older providers download only from the requester. */
+  /** Other peers that store it as the result of an earlier job. */
   keptBy?: DataHolder[]
 }
 
@@ -257,8 +256,7 @@ export interface Versions {
   /** In an advert, the provider's default Python. In a bid or grant, the version that this job gets. */
   python: string
   /**
-   * Other minor versions of Python that the provider has or installs on request. Absent or empty in grants and older
-   * versions.
+   * Other minor versions of Python that the provider has or installs on request. Absent or empty in grants.
    */
   pythons?: string[]
   arch: string
@@ -270,11 +268,11 @@ export interface Versions {
   indexes?: boolean
   /** Whether, as the lead, it writes a lock file that works across CPU architectures. */
   mixedArch?: boolean
-  /** Whether it fetches data sets from a model hub. Providers of older versions do not. */
+  /** Whether it fetches data sets from a model hub. */
   hub?: boolean
   /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
   forgets?: boolean
-  /** `full`, `userns` or `process`. Absent: the full sandbox with WireGuard, as in all older versions. */
+  /** `full`, `userns` or `process`. Absent: the full sandbox with WireGuard. */
   sandbox?: string
   /**
    * A comma-separated list of the full sandbox's guarantees that this one lacks, plus `wireguard` if that is
@@ -285,16 +283,14 @@ export interface Versions {
   features?: string[]
   /** Whether it supports `Commit.relayCommit`. Older providers do not. */
   relayCommit?: boolean
-  /** Whether it runs programs in container images. Providers of older versions do not. */
+  /** Whether it runs programs in container images. */
   images?: boolean
   /**
-   * The system's glibc version, such as `2.36`. Absent or empty if Debian packages cannot be added, as in older
-   * versions.
+   * The system's glibc version, such as `2.36`. Absent or empty if Debian packages cannot be added.
    */
   libc?: string
   /**
-   * How programs see a dataset that is still downloading: one of `DataFiles`. Absent or empty in older versions, which
-   * show only the files downloaded so far.
+   * How programs see a dataset that is still downloading: one of `DataFiles`.
    */
   dataFiles?: string
 }
@@ -329,8 +325,7 @@ export interface RelayPoint extends Endpoint {
 }
 
 /**
- * Hints that help other members find a path to this one. Versions without path probing send none, and are reached only
- * at their endpoints.
+ * Hints that help other members find a path to this one.
  */
 export interface PathHints {
   /** Relays that this member can use, the nearest first. */

@@ -41,6 +41,7 @@ export const ReasonCode = {
   environment: 'environment',
   ptxDriver: 'ptx-driver',
   setupScript: 'setup-script',
+  /** Only in stored outcomes. */
   logLimit: 'log-limit',
   noTunnel: 'no-tunnel',
   silent: 'silent',
@@ -136,7 +137,7 @@ export interface UsageReceipt extends LeaseRef {
   priceMicroPerGpuHour: number
   amountMicro: number
   cause: EndCause
-  /** Absent in receipts of older versions. */
+  /** Absent for a provider's own job, if no time is left to sign, and in some stored receipts. */
   unitTime?: Signed<UnitTime>
   /** Absent: the price is in credits. */
   payment?: Payment

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import test, { type ExecutionContext } from 'ava'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import test from 'ava'
 import { concat, fromString, toString } from 'uint8arrays'
 import { fullSample } from './_full-samples.ts'
 import { alice, bob, samples, signedSample } from './_samples.ts'
@@ -40,89 +40,18 @@ function open(bytes: Uint8Array, at = wallMs, net = network): OpenEnvelopeResult
   })
 }
 
-/** A copy of a value without the fields that `isDropped` names. */
-function without(value: unknown, isDropped: (field: string, owner: object) => boolean): unknown {
-  if (Array.isArray(value)) return value.map((item) => without(item, isDropped))
+/** A copy of a value without the bytes of its envelopes. */
+function withoutBytes(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutBytes)
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value
-  return Object.fromEntries(
-    Object.entries(value)
-      .filter(([k]) => !isDropped(k, value))
-      .map(([k, v]) => [k, without(v, isDropped)])
-  )
+  const fields = Object.entries(value).filter(([name]) => name !== 'bytes')
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutBytes(field)]))
 }
 
-const withoutBytes = (value: unknown): unknown => without(value, (field) => field === 'bytes')
-
 const types = Object.keys(samples) as MessageType[]
-const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
-/** The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
-const LAST_RELEASE = '0.7.0'
-/** `WRITE_MESSAGES=1` writes today's messages to its file. */
-const NEXT_RELEASE = '0.8.0'
-/** The fields and types that came after the last release. */
-const LATER_FIELDS = [
-  'ptxFromLock',
-  'observed',
-  'packsBackups',
-  'gpusLeft',
-  'withdrawsClaim',
-  'totalGpus',
-  'gpuCounts',
-  'queued'
-]
-const LATER_TYPES: MessageType[] = []
-/** The fields that 0.7.0 has and 0.6.0 has not. */
-const FIELDS_OF_070 = [
-  'ptx',
-  'reasonCode',
-  'checkpointAttempt',
-  'stopCode',
-  'poolProvider',
-  'closure',
-  'maxNodes',
-  'turn',
-  'startsInMs',
-  'backfillMs',
-  'outageMs',
-  'givesUp',
-  'divisible',
-  'isService',
-  'contention',
-  'unitsInUse',
-  'nodesWanted',
-  'endsInMs',
-  'lostEpoch'
-]
-/** The fields that 0.6.0 has and 0.5.0 has not. */
-const FIELDS_OF_060 = [
-  'stopping',
-  'paysGrace',
-  'advanceMs',
-  'inGrace',
-  'absence',
-  'unattended',
-  'asksPrice',
-  'queue',
-  'isInquiry',
-  'rayOnDemand',
-  'price'
-]
-/** The fields that 0.5.0 has and 0.4.0 has not. */
-const FIELDS_OF_050 = [
-  'payment',
-  'pays',
-  'limitUnit',
-  'payer',
-  'payee',
-  'voucher',
-  'split',
-  'dataRoomMib',
-  'largerGpuBusy'
-]
-
-const typesOf030 = types.filter(
-  (type) => !['syncStatus', 'scalars', 'poolStatus', 'poolDemand', ...LATER_TYPES].includes(type)
-)
+const GOLDEN_DIR = new URL('../../proto/golden/', import.meta.url)
+/** `WRITE_MESSAGES=1` writes today's messages to this file. The files of releases never change. */
+const TODAY = '0.9.0.json'
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {
@@ -136,161 +65,41 @@ for (const type of types) {
   })
 }
 
-/** Asserts that a golden file has these messages and no others, in both directions. */
-function holdsVectors(t: ExecutionContext, release: string, messages: Array<Signed<Message>>): void {
-  const vectors = JSON.parse(readFileSync(golden(release), 'utf8')) as Record<string, string>
-  t.deepEqual(Object.keys(vectors).sort(), messages.map(({ body }) => body.type).sort())
-  for (const message of messages) {
-    const { type } = message.body
+/** The envelopes of a golden file in hex, by message type. */
+function vectorsOf(file: string): Record<string, string> {
+  return JSON.parse(readFileSync(new URL(file, GOLDEN_DIR), 'utf8')) as Record<string, string>
+}
+
+test("today's messages are encoded to the bytes of their golden vectors, and decoded from them", (t) => {
+  const vectors = Object.fromEntries(types.map((type) => [type, toString(seal(fullSample(type)), 'hex')]))
+  if (process.env.WRITE_MESSAGES === '1')
+    writeFileSync(new URL(TODAY, GOLDEN_DIR), JSON.stringify(vectors, null, 2) + '\n')
+  t.deepEqual(vectors, vectorsOf(TODAY))
+  for (const type of types) {
     const opened = open(fromString(vectors[type] ?? '', 'hex'))
-    t.true(opened.ok, type)
-    if (opened.ok) t.deepEqual(withoutBytes(opened.message), withoutBytes(message), type)
-    t.is(toString(seal(message), 'hex'), vectors[type] ?? '', type)
+    t.deepEqual(opened.ok ? withoutBytes(opened.message) : opened, withoutBytes(fullSample(type)), type)
   }
-}
-
-test('golden vectors are decoded to the same messages as ever, which are encoded to the same bytes', (t) => {
-  if (process.env.WRITE_MESSAGES === '1') {
-    const vectors = Object.fromEntries(types.map((type) => [type, toString(seal(fullSample(type)), 'hex')]))
-    writeFileSync(golden(NEXT_RELEASE), `${JSON.stringify(vectors, null, 2)}\n`)
-  }
-  holdsVectors(t, existsSync(golden(NEXT_RELEASE)) ? NEXT_RELEASE : LAST_RELEASE, types.map(fullSample))
-  holdsVectors(t, '0.3.0', typesOf030.map(signedSample))
 })
 
-const MISSING_FIELDS = {
-  [LAST_RELEASE]: LATER_FIELDS,
-  '0.6.0': [...FIELDS_OF_070, ...LATER_FIELDS],
-  '0.5.0': [...FIELDS_OF_060, ...FIELDS_OF_070, ...LATER_FIELDS],
-  '0.4.0': [...FIELDS_OF_050, ...FIELDS_OF_060, ...FIELDS_OF_070, ...LATER_FIELDS]
-}
-
-for (const [release, missing] of Object.entries(MISSING_FIELDS)) {
-  test(`messages of ${release} are decoded, and have the same bytes as today's without the later fields`, (t) => {
-    const vectors = JSON.parse(readFileSync(golden(release), 'utf8')) as Record<string, string>
-    const released = types.filter((type) => !LATER_TYPES.includes(type))
-    t.deepEqual(
-      decoded(release)
-        .map(({ type }) => type)
-        .sort(),
-      released.toSorted()
-    )
-    for (const type of released) {
-      const silent = without(fullSample(type), (field) => missing.includes(field)) as Signed<Message>
-      t.is(toString(seal(silent), 'hex'), vectors[type] ?? '', type)
-    }
+for (const file of readdirSync(GOLDEN_DIR))
+  test(`the messages of ${file} still open, so stored envelopes do too`, (t) => {
+    for (const [type, vector] of Object.entries(vectorsOf(file)))
+      t.like(open(fromString(vector, 'hex')), { ok: true, message: { body: { type } } }, type)
   })
-}
 
-/** The messages of an older golden file, as today's code decodes them. */
-function decoded(file: string): Message[] {
-  const vectors = Object.entries(JSON.parse(readFileSync(golden(file), 'utf8')) as Record<string, string>)
-  return vectors.map(([type, vector]) => {
-    const opened = open(fromString(vector, 'hex'))
-    if (!opened.ok) throw new Error(`${file} ${type}: ${opened.field} ${opened.reason}`)
-    return opened.message.body
-  })
-}
-
-test('golden vectors of messages with fewer fields are still decoded, with defaults for fields that were added later', (t) => {
-  for (const body of decoded('before-0.1.0')) {
-    if (body.type === 'jobOffer') t.is(body.oneIn, 0)
-    if (body.type !== 'commit') continue
-    const { perNode, egress, minNodes, data, requirements } = body
-    t.deepEqual(
-      { perNode, egress, minNodes, data, requirements },
-      { perNode: false, egress: '', minNodes: 0, data: [], requirements: undefined }
-    )
-  }
-  for (const body of decoded('0.1.0')) {
-    if (body.type === 'bid') t.like(body, { udp: '', relays: 0 })
-    if (body.type === 'tunnelOffer' || body.type === 'tunnelAnswer') t.like(body, { relays: [], paths: 0 })
-    if (body.type === 'leaseEnd') t.is(body.apart, '')
-    if (body.type === 'heartbeat') t.is(body.stored, 0)
-  }
-  for (const body of decoded('0.2.0')) {
-    if (body.type === 'bid') t.like(body, { versions: { driver: '', cuda: '' }, units: [{ compute: '' }] })
-    if (body.type === 'jobOffer')
-      t.like(body.needs.gpus, { minDriver: '', minCuda: '', minCompute: '', driverIfKnown: false })
-    if (body.type === 'leaseEnd') t.is(body.lost, '')
+test('receipts, unit times and speed notes of 0.8.0 are read as they were signed', (t) => {
+  const vectors = vectorsOf('0.8.0.json')
+  for (const type of ['usageReceipt', 'receiptSignature', 'unitTime', 'speedNote'] as const) {
+    const opened = open(fromString(vectors[type] ?? '', 'hex'))
+    t.deepEqual(opened.ok ? withoutBytes(opened.message) : opened, withoutBytes(fullSample(type)), type)
   }
 })
 
-/** The fields that 0.3.0 has and 0.2.0-hold has not. */
-const FIELDS_OF_030 = [
-  'codeFrom',
-  'codeBelow',
-  'resultBytes',
-  'dataFiles',
-  'hearsLead',
-  'unitTime',
-  'waits',
-  'line',
-  'introduceAt',
-  'introducedBy',
-  'image',
-  'images',
-  'imageBytes',
-  'libc',
-  'keptBy'
-]
-const isLater = (field: string): boolean => FIELDS_OF_030.includes(field)
-/** The fields that 0.2.0-hold has and 0.2.0-drivers has not. */
-const HOLD_FIELDS = ['holdMs', 'held', 'family', 'speeds', 'speed']
-/** The types that 0.2.0 has. */
-const olderTypes = typesOf030.filter(
-  (type) => !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed'].includes(type)
-)
-/** The fields that 0.2.0-drivers has and 0.2.0 has not. */
-const DRIVER_FIELDS = [
-  'cuda',
-  'compute',
-  'minDriver',
-  'minCuda',
-  'minCompute',
-  'driverIfKnown',
-  'index',
-  'extraIndexes',
-  'indexes'
-]
-/** Members have `lost` too, so only that of a LeaseEnd is new. */
-const isLostOutput = (field: string, owner: object): boolean => field === 'lost' && 'receipt' in owner
-/** Notes and a Commit have a `driver` too, so only that of versions is new. */
-const isNew = (field: string, owner: object): boolean =>
-  isLater(field) ||
-  HOLD_FIELDS.includes(field) ||
-  (DRIVER_FIELDS.includes(field) && !('peer' in owner)) ||
-  (field === 'driver' && 'arch' in owner) ||
-  isLostOutput(field, owner)
-
-test('a message without the fields that came after release 0.2.0 has the same bytes as in that release', (t) => {
-  const before = JSON.parse(readFileSync(golden('0.2.0-hold'), 'utf8')) as Record<string, string>
-  for (const [type, bytes] of Object.entries(before)) {
-    const silent = without(signedSample(type as MessageType), isLater) as Signed<Message>
-    t.is(toString(seal(silent), 'hex'), bytes, type)
-  }
+test('a Refusal has the bytes that it had in 0.8.0, so an outdated peer can read why it is refused', (t) => {
+  t.is(toString(seal(fullSample('refusal')), 'hex'), vectorsOf('0.8.0.json')['refusal'] ?? '')
 })
 
-test('a message that says nothing of what 0.2.0 had no words for has the same bytes as then', (t) => {
-  const before = JSON.parse(readFileSync(golden('0.2.0'), 'utf8')) as Record<string, string>
-  for (const type of olderTypes) {
-    const silent = without(signedSample(type), isNew) as Signed<Message>
-    t.is(toString(seal(silent), 'hex'), before[type] ?? '', type)
-  }
-})
-
-test('a message of a job that is not held has the same bytes as before there were holds', (t) => {
-  const before = JSON.parse(readFileSync(golden('0.2.0-drivers'), 'utf8')) as Record<string, string>
-  for (const type of olderTypes) {
-    const silent = without(
-      signedSample(type),
-      (field, owner) => isLater(field) || HOLD_FIELDS.includes(field) || isLostOutput(field, owner)
-    ) as Signed<Message>
-    t.is(toString(seal(silent), 'hex'), before[type] ?? '', type)
-  }
-})
-
-test('a message of an older version without newer fields is still decoded', (t) => {
+test('a message without its optional fields is decoded with defaults', (t) => {
   const body = wire.ResourceAdvert.encode({
     seq: 7,
     name: 'old',

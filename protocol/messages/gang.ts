@@ -39,8 +39,6 @@ export interface Terms {
   retentionMs: number
   /** How long the program may save its work when it is stopped. 0 or absent: `GRACE_MS` (`limits.ts`). */
   graceMs?: number
-  /** The requester renews paid leases during their grace period. */
-  paysGrace?: boolean
   /**
    * For a lease that is billed in a monthly statement: the time that is covered without further renewals, including its
    * billed grace period.
@@ -105,7 +103,6 @@ export interface Commit extends AttemptRef {
   maxNodes?: number
   /** Set if the members' counts of GPUs may differ. Their grants add up to it. */
   totalGpus?: number
-  /** Whether the requester supports the Scalars message. */
   readsScalars?: boolean
   /**
    * Set if a model is split: the layer count per rank, and the model's dataset, of which each member fetches only its
@@ -168,6 +165,6 @@ export interface Withdrawn extends AttemptRef {
 export interface Started extends AttemptRef {
   type: 'started'
   leases: Array<Signed<Lease>>
-  /** How long the lead keeps the sandbox of a failed program. 0 or absent: not at all, as in older versions. */
+  /** How long the lead keeps the sandbox of a failed program. 0 or absent: not at all. */
   holdMs?: number
 }

@@ -54,7 +54,7 @@ export interface JobOffer extends AttemptRef {
    * always gets a response.
    */
   oneIn: number
-  /** The requester will queue at busy providers and understands `Free`. Absent in older versions, which poll. */
+  /** The requester will queue at busy providers, and respond to `Free`. Otherwise the job is not queued. */
   waits?: boolean
   /** Asks a busy provider to state its price in its Refusal. */
   asksPrice?: boolean
@@ -74,11 +74,9 @@ export interface Turn {
   inUse: number
   /** Asks the provider to have the units free after this time. Such an offer gets no response. */
   claimInMs?: number
-  /** The requester withdraws this claim if it moves it, so the provider may keep it through an absence. */
-  withdrawsClaim?: boolean
 }
 
-/** How a provider treats a job whose requester is offline. Providers up to 0.5.0 send none. */
+/** How a provider treats a job whose requester is offline. */
 export interface AbsencePolicy {
   /** Whether it honors `Terms.unattended` for this requester. */
   knowsRequester: boolean
@@ -190,7 +188,7 @@ export interface Refusal extends AttemptRef {
   have: string
   retryAfterMs: number
   final: boolean
-  /** Set if only a pause or the provider's hours stand in the way. `final` stays true, for older requesters. */
+  /** Set if only a pause or the provider's hours stand in the way. `final` is true then: only a job that waits asks again. */
   closure?: Closure
   /**
    * The queue length: the number of queued requesters, including this one. If above 0, the provider will send Free when

@@ -27,14 +27,13 @@ export interface Heartbeat extends LeaseRef {
   held?: HeldFailure
   /**
    * To the requester: the provider asks the job to migrate within this time, or as soon as possible if 0. Absent if the
-   * job may stay, and in older versions.
+   * job may stay.
    */
   leavingMs?: number
-  /** To the requester: this member has recently heard from the lead. Older versions never set it. */
+  /** To the requester: this member has recently heard from the lead. */
   hearsLead?: true
   /**
-   * To the lead, with `perNode`: this provider is leaving, and its process is saving its work. Older versions never set
-   * it.
+   * To the lead, with `perNode`: this provider is leaving, and its process is saving its work.
    */
   stopping?: true
   /** With `stopping`: the `ReasonCode`, if there is one. */
@@ -85,7 +84,7 @@ export interface HeldFailure {
 export interface RenewAsk extends LeaseRef {
   type: 'renewAsk'
   unitMs: number
-  /** The lease is stopping, and its program is saving its work. Only with `Terms.paysGrace`. */
+  /** The lease is stopping, and its program is saving its work. Only for a paid lease with `Terms.graceMs`. */
   inGrace?: boolean
 }
 

@@ -19,7 +19,7 @@ export interface ScalarBatch {
   curves: ScalarCurve[]
 }
 
-/** New points, to a requester whose Commit has `readsScalars`. Not repeated: the Result has a summary. */
+/** New points, to the requester. Not repeated: the Result has a summary. */
 export interface Scalars extends LeaseRef, ScalarBatch {
   type: 'scalars'
 }

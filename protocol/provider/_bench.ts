@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import type { Effect } from '../effects.ts'
 import type { Input, Report } from '../inputs.ts'
-import { Revision } from '../revision.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Award, Commit, LeaseGrant, Message, MessageType, PeerId, Signed, Terms } from '../messages/messages.ts'
 import { createRng, type Rng } from '../rng.ts'
@@ -48,17 +47,12 @@ export class Bench {
   #folded: ProviderState
   #rng: Rng
 
-  constructor(
-    self: PeerId = alice,
-    offered: ProviderSettings | 'nothing' = SETTINGS,
-    seed = 1,
-    revision: Revision = Revision.current
-  ) {
+  constructor(self: PeerId = alice, offered: ProviderSettings | 'nothing' = SETTINGS, seed = 1) {
     this.self = self
     this.#rng = createRng(seed)
     const commitDigest = (commit: Signed<Commit>): string =>
       Buffer.from(hash(Buffer.from(JSON.stringify(commit.body)))).toString('hex')
-    this.stateMachine = createProvider({ self, hash, commitDigest, revision, vouchers: VOUCHERS })
+    this.stateMachine = createProvider({ self, hash, commitDigest, vouchers: VOUCHERS })
     this.state = this.stateMachine.initial()
     this.#folded = this.stateMachine.initial()
     if (offered !== 'nothing') this.feed({ type: 'command', command: { type: 'setProvider', settings: offered } })

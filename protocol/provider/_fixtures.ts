@@ -66,7 +66,7 @@ export const SETTINGS: ProviderSettings = {
   maxTermMs: 86_400_000,
   maxArchiveBytes: 512 * 1024 * 1024,
   diskMib: 100_000,
-  versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' },
+  versions: { swarm: '0.9.0', ray: '2.60.0', python: '3.11', arch: 'x64' },
   addrs: [],
   runtimeMissing: '',
   notes: {}

@@ -117,7 +117,7 @@ for (const [title, settings, hours, closure] of CLOSURES)
     const bench = new Bench(alice, { ...SETTINGS, ...settings })
     const [refusal] = bench.hear(REQUESTER, offerOf(hours * HOUR_MS)).sent('refusal')
     t.deepEqual(refusal?.body.closure, closure)
-    t.true(refusal?.body.final, 'as older requesters expect')
+    t.true(refusal?.body.final)
   })
 
 test("a closed provider answers the gossip of a friend's waiting job, and calls the job when it opens", (t) => {

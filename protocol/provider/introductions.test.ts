@@ -23,7 +23,7 @@ const ASKED: JobOffer = {
 /** It owes `asker` something, and `host` and `other` owe it something. */
 class Friend extends Bench {
   constructor() {
-    super(alice, SETTINGS, 1, 2)
+    super(alice, SETTINGS)
     const passed = { wallMs: WALL_START }
     this.reputation = book(emptyLedger(), [
       { peer: 'asker', gaveMs: 10 * HOUR_MS, ...passed },

@@ -12,7 +12,6 @@ import { leaseKey } from './state.ts'
 import { timerKey, type Transition } from './transition.ts'
 import { isSameJob, queueOf, updateQueue } from './waiting.ts'
 import { priceFor } from './price.ts'
-import { hasRevision, Revision } from '../revision.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
@@ -37,8 +36,7 @@ const RESEND_USE_MS = 30_000
 export function introduce(transition: Transition, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
   const { introductions = {} } = transition.state.table
-  if (introduceAt.length === 0 || !hasRevision(transition.options, Revision.queues) || to === transition.options.self)
-    return
+  if (introduceAt.length === 0 || to === transition.options.self) return
   const existing = introductions[job]
   if (existing !== undefined) {
     // A repeated request means that the response was lost.

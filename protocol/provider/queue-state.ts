@@ -28,8 +28,8 @@ export interface Waiting extends Attempt {
   /** When the requester first and last asked for units (monotonic clock). */
   readonly sinceMono: number
   readonly askedMono: number
-  /** When the requester will poll again. Set only for older versions, which do not understand the Free message. */
-  readonly againMono?: number
+  /** Set if the requester is willing to wait. Otherwise the job is never queued. */
+  readonly waits?: true
   /** The queue position that was last sent to the requester. */
   readonly told?: QueuePlace
   readonly turn?: Turn

@@ -4,7 +4,6 @@
  */
 import type { Command } from '../inputs.ts'
 import { type EndCause, type MessageOf, ReasonCode, RefusalCode } from '../messages/messages.ts'
-import { hasRevision, Revision } from '../revision.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
 import { announceStop } from './gang/heartbeat.ts'
 import { endLease } from './lease/ending.ts'
@@ -51,7 +50,7 @@ function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: E
   if (gang.started === undefined) {
     endUnstarted(transition, gang, detail, '')
     // The Release that causes the outcome also confirms it. Otherwise its duplicate would close the gang (I9).
-    if (hasRevision(transition.options, Revision.current)) transition.updateMember(gang.lease, { answered: true })
+    transition.updateMember(gang.lease, { answered: true })
     endLease(transition, row, cause, detail)
     sendWithdrawn(transition, row)
   } else if (!hasOutcome) {

@@ -29,7 +29,6 @@ import { refusal } from '../messages/make.ts'
 import { onSyncStatus } from './lease/sync.ts'
 import { onAmendment } from './gang/amendment.ts'
 import { noteGone } from './gang/outage.ts'
-import { hasRevision, Revision } from '../revision.ts'
 
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
 export function onMessage(transition: Transition, message: Signed<Message>, via: 'gossip' | 'direct'): void {
@@ -126,7 +125,7 @@ function onRefusal(transition: Transition, row: LeaseRow, { from, body }: Messag
 function dropUnknown(transition: Transition, { from, body }: Signed<Message>): void {
   if (!('job' in body)) return
   // The sender of a heartbeat would take silence for an outage, and wait.
-  const isAwaited = body.type === 'heartbeat' && body.count > 0 && hasRevision(transition.options, Revision.current)
+  const isAwaited = body.type === 'heartbeat' && body.count > 0
   if (body.type === 'withdraw' || isAwaited)
     transition.send(from, refusal(body.type, body, { code: RefusalCode.unknown, field: 'job' }))
   transition.drop(from, body, 'no such lease here', { attempt: body.attempt })

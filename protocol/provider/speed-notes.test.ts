@@ -34,7 +34,7 @@ test('a bid shows what others wrote about this provider, first about the same pr
   t.is(lines.length, 4)
 })
 
-test('requesters of older versions are shown nothing, and nobody is shown own notes or notes about others', (t) => {
+test('requesters that name no family are shown nothing, and nobody is shown own notes or notes about others', (t) => {
   const bench = new Bench().report({
     type: 'speedNotes',
     notes: [note(REQUESTER, 'bert'), note('x', 'bert', 'somebody'), note(alice, 'bert')]

@@ -40,7 +40,7 @@ export function notesFor(
   requester: PeerId,
   family: string | undefined
 ): Array<Signed<SpeedNote>> {
-  // Older versions send no family and cannot read notes.
+  // Without a family, the requester compares no speeds.
   if (family === undefined || family === '') return []
   const others = notes.filter(({ from }) => from !== requester)
   const isSameFamily = ({ body }: Signed<SpeedNote>): boolean => body.family === family

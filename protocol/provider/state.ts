@@ -198,7 +198,7 @@ export interface ProviderTable {
   leases: Record<LeaseKey, LeaseRow>
   gangs: Record<LeaseKey, Gang>
   copies: Record<LeaseKey, Copy>
-  /** Introductions by this peer whose use is not known yet, by job. Absent in older journals. */
+  /** Introductions by this peer whose use is not known yet, by job. Absent before the first. */
   introductions?: Readonly<Record<JobId, Issued>>
   /** Payment channel accounts, keyed by `channelKey`. Absent before the first payment. */
   channels?: Readonly<Record<string, ChannelAccount>>

@@ -11,8 +11,7 @@ import type { Transition } from './transition.ts'
 import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
 import { billedGraceMs } from '../fit/paid-grace.ts'
 import { isReplacement } from '../messages/roster.ts'
-import { advanceAbsenceMs, takesAdvance } from '../fit/advance.ts'
-import { hasRevision, Revision } from '../revision.ts'
+import { takesAdvance } from '../fit/advance.ts'
 
 type Timed = { at: { monoMs: number } }
 
@@ -67,7 +66,7 @@ export function elapsedUnitMs(transition: Timed, row: LeaseRow): number {
 export function maxUnsignedUnitMs(transition: Transition, row: LeaseRow): number {
   const { grant, commit, renewals } = row
   const { length } = grant.units
-  const absenceMs = commit === undefined ? 0 : advanceAbsenceMs(commit.terms, commit.minNodes, grant.absence)
+  const absenceMs = commit === undefined ? 0 : survivesAbsenceMs(commit.terms, grant.absence)
   const advancedUnitMs = Math.min(length * advancedRunMs(transition, row) - renewals.unitMs, length * absenceMs)
   return Math.max(length * leaseTtlMs(row), advancedUnitMs)
 }
@@ -101,8 +100,7 @@ export function unsignedMs(transition: Timed, row: LeaseRow): number {
 
 /** The terms that a bid or grant offers this requester for running its job while it is offline. */
 export function absenceFor(transition: Transition, requester: PeerId): Pick<Bid, 'absence'> {
-  const { maxOrphanMs, owners = [] } = transition.state.live.settings ?? {}
-  if (maxOrphanMs === undefined) return {}
+  const { maxOrphanMs = 0, owners = [] } = transition.state.live.settings ?? {}
   const isOwner = requester === transition.options.self || owners.includes(requester)
   return { absence: { knowsRequester: isOwner || knowsRequester(transition, requester), maxMs: maxOrphanMs } }
 }
@@ -151,7 +149,7 @@ export function signedUsage(transition: Transition, { startedAt, renewals: { uni
 export function unitTimeOf(transition: Transition, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
   const { requester, digest: commit } = row
   const { self } = transition.options
-  if (!hasRevision(transition.options, Revision.queues) || commit === undefined || requester === self) return {}
+  if (commit === undefined || requester === self) return {}
   const units = unitIds(row)
   const { signedUntil = {} } = transition.state.table
   const { restartedAt = Infinity } = transition.state.live

@@ -16,7 +16,6 @@ import {
   TRACE,
   WALL_START
 } from './_fixtures.ts'
-import { Revision } from '../revision.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -189,31 +188,11 @@ test('only who fits the free units is called', (t) => {
   t.deepEqual(called(end(bench)), ['r1'])
 })
 
-test('a requester that does not wait, or is of an older version, is never sent a message that it does not know', (t) => {
+test('a requester that does not wait is never called', (t) => {
   const bench = busy()
-  for (const attempt of [1, 2, 3]) bench.hear('old', offerOf('old', { attempt, waits: false }))
+  for (const attempt of [1, 2, 3]) bench.hear('r1', offerOf('r1', { attempt, waits: false }))
   end(bench)
   t.deepEqual(called(bench), [])
-})
-
-test('one of an older version is asked to come back while it is the next one, and units are kept for it then', (t) => {
-  const bench = busy()
-  const { retryAfterMs = 0 } =
-    bench.hear('old', offerOf('old', { attempt: 2, waits: false })).sent('refusal')[0]?.body ?? {}
-  t.true(retryAfterMs <= 1_500, `${retryAfterMs}`)
-  end(bench)
-  t.is(bench.hear('r1', offerOf('r1')).sent('refusal').length, 1)
-  bench.wait(retryAfterMs)
-  t.is(bench.hear('old', offerOf('old', { attempt: 3, waits: false })).sent('bid').length, 1)
-})
-
-test('in the first revision nobody is called, and refusals are as before', (t) => {
-  const bench = running({}, new Bench(alice, SETTINGS, 1, Revision.polling))
-  const [refusal] = bench.hear('r1', offerOf('r1')).sent('refusal')
-  t.false('line' in (refusal?.body ?? {}))
-  t.deepEqual(called(end(bench)), [])
-  t.is(bench.state.live.queue, undefined)
-  t.is(bench.hear('r2', offerOf('r2')).sent('bid').length, 1)
 })
 
 test('an idle provider bids at once, whoever asks', (t) => {

@@ -11,7 +11,6 @@ import type { Reservation, WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey, type ProviderState } from './state.ts'
 import type { Transition } from './transition.ts'
-import { hasRevision, Revision } from '../revision.ts'
 import { rows } from './units.ts'
 import type { Moment, PeerOptions } from '../state-machine.ts'
 import { isSameKind, sizeOf } from '../market/turn.ts'
@@ -21,7 +20,7 @@ const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], claims: [], reservat
 /** What it takes to read the queue outside a transition. */
 export interface QueueView {
   readonly state: ProviderState
-  readonly options: Pick<PeerOptions, 'self' | 'revision' | 'dayMs'>
+  readonly options: Pick<PeerOptions, 'self' | 'dayMs'>
   readonly at: Pick<Moment, 'monoMs' | 'wallMs'>
 }
 
@@ -46,14 +45,14 @@ export function entryOf(
   return {
     ...request,
     needs,
+    ...(waits && { waits }),
     origin: transition.origin === '' ? (existing?.origin ?? '') : transition.origin,
     sinceMono: existing?.sinceMono ?? monoMs,
     askedMono: monoMs,
     ...(turn && { turn, heldElsewhere: Math.max(0, turn.inUse - leasedTo(transition, request.requester, needs)) }),
     ...(existing?.restartedMono === undefined ? {} : { restartedMono: existing.restartedMono, ranMs: existing.ranMs }),
     ...(existing?.introduced === undefined ? {} : { introduced: existing.introduced }),
-    ...(existing?.told !== undefined && existing.attempt === request.attempt && { told: existing.told }),
-    ...(waits ? {} : { againMono: Infinity })
+    ...(existing?.told !== undefined && existing.attempt === request.attempt && { told: existing.told })
   }
 }
 
@@ -68,19 +67,14 @@ export function isFresh({ at }: QueueView, { askedMono }: Waiting): boolean {
   return at.monoMs - askedMono < WAITING_MS
 }
 
-/** Whether a claim still holds. Older requesters leave claims behind, so theirs expire like queue entries. */
-export function isClaimFresh(view: QueueView, claim: Waiting): boolean {
-  return claim.turn?.withdrawsClaim === true ? view.at.monoMs - claim.askedMono < CLAIM_MS : isFresh(view, claim)
+/** Whether a claim still holds. It outlasts a queue entry, because a requester withdraws one that it moves. */
+export function isClaimFresh({ at }: QueueView, { askedMono }: Waiting): boolean {
+  return at.monoMs - askedMono < CLAIM_MS
 }
 
-/**
- * Queues a refused job or refreshes its entry. Returns false for a first attempt whose offer lacks `waits`, the
- * flag that the requester is willing to wait. Older versions never set `waits`, so they are queued from their second
- * attempt.
- */
+/** Queues a refused job or refreshes its entry. Returns false if the job will not wait. */
 export function enqueue(transition: Transition, entry: Waiting): boolean {
-  if (!hasRevision(transition.options, Revision.queues) || (entry.againMono !== undefined && entry.attempt === 1))
-    return false
+  if (entry.waits !== true) return false
   const { monoMs } = transition.at
   const { waiting, draw, share } = queueOf(transition)
   const others = waiting.filter((each) => !isSameJob(each, entry))
@@ -92,13 +86,6 @@ export function enqueue(transition: Transition, entry: Waiting): boolean {
     ...(isFirst ? { draw: String(transition.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
   })
   return true
-}
-
-/** Records when a requester of an older version will poll again. */
-export function recordNextPoll(transition: Transition, entry: Waiting, afterMs: number): void {
-  const againMono = transition.at.monoMs + afterMs
-  const waiting = queueOf(transition).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
-  updateQueue(transition, { waiting })
 }
 
 /** Removes a job that has been served or no longer needs units. */
@@ -141,8 +128,8 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
 }
 
 /** Whether a short job has already used its reservation, which would otherwise make an idle provider refuse as busy. */
-function hasRun({ state, options }: Transition, reservation: Reservation): boolean {
-  if (!reservation.isClaimed || !hasRevision(options, Revision.current)) return false
+function hasRun({ state }: Transition, reservation: Reservation): boolean {
+  if (!reservation.isClaimed) return false
   return Object.values(state.table.leases).some(
     (row) =>
       isSameJob(row, reservation) &&

@@ -8,6 +8,8 @@ import {
   type Refusal,
   type RefusalCode,
   type Result,
+  type Signed,
+  type UnitTime,
   type UsageReceipt
 } from '../messages/messages.ts'
 import { JOB, type Script, signed } from './_script.ts'
@@ -111,4 +113,12 @@ export function leaseEnd(
     receipt: receipt === undefined ? undefined : signed(from, body),
     ...over
   }
+}
+
+/** The unit time of a one-unit lease that ran for `ms` from its Commit on. */
+export function unitTimeOf(script: Script, from: string, ms: number): Signed<UnitTime> {
+  const { attempt, gangs } = script.job()
+  const { committedAt = 0, leased = {} } = gangs[attempt] ?? {}
+  const interval = { sinceAt: committedAt, untilAt: committedAt + ms }
+  return signed(from, { type: 'unitTime', units: ['cpu:0'], commit: leased[from] ?? '', ...interval })
 }

@@ -15,7 +15,7 @@ import { emptyLedger, type Ledger } from '../reputation/ledger.ts'
 
 export const JOB = 'j-0123456789abcdef'
 export const sha256 = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
-export const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
+export const versions = { swarm: '0.9.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
 export const unit: UnitOffer = {
   unit: 'cpu:0',
   model: '',

@@ -6,14 +6,7 @@ import { type Gang, type Job, applyAlternative, applyFallback } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
-import type {
-  Accounted,
-  Judged,
-  RequesterDurable,
-  RequesterRecord,
-  RequesterVolatile,
-  WaitExtended
-} from './records.ts'
+import type { Accounted, Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
 import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
 import { asSplit, asUnsplit, isSplit } from './split.ts'
@@ -21,7 +14,7 @@ import { withMembers } from '../messages/roster.ts'
 
 /**
  * The timeout of a deferred job, which is one that waits for other jobs. The timeout is renewed when it fires, because
- * those jobs end by themselves. It is long so that a node that was downgraded to 0.5.0 does not offer the job.
+ * those jobs end by themselves.
  */
 const DEFERRED_MS = 2 ** 31 - 1
 
@@ -68,12 +61,8 @@ export function applyAllRequester(state: RequesterState, records: readonly Reque
  */
 function changeOf(
   { jobs }: Pick<RequesterState, 'jobs'>,
-  record: RequesterDurable | WaitExtended
+  record: RequesterDurable
 ): { id: JobId; job: Job | undefined } | undefined {
-  if (record.type === 'requester/waitExtended') {
-    const job = jobs[record.id]
-    return job && { id: record.id, job: { ...job, spec: { ...job.spec, waitMs: record.waitMs } } }
-  }
   const id = record.job
   if (record.type === 'requester/submitted')
     return { id, job: { ...newJob(record), ...(record.readyAt !== undefined && { readyAt: record.readyAt }) } }
@@ -93,6 +82,8 @@ function withPrices(job: Job, { prices }: Funnel): Job {
 
 function applyJob(job: Job, record: RequesterDurable): Job {
   switch (record.type) {
+    case 'requester/waitExtended':
+      return { ...job, spec: { ...job.spec, waitMs: record.waitMs } }
     case 'requester/offered':
       return { ...(record.isSplit ? asSplit(job) : asUnsplit(job)), attempt: record.attempt, plan: [], awards: [] }
     case 'requester/planned':

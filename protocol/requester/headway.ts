@@ -65,7 +65,7 @@ export function judgeLoss(transition: Transition, job: Job, outcome: Outcome): {
   const longestMs = job.headway?.ranMs ?? 0
   const hasProgressed = isFurther(current, job.headway) || ranMs >= longestMs + LONGER_BY_MS
   const isExcused = isOwnerStop(outcome) && restartsOf(job) < MAX_OWNER_STOPS
-  const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : restartsWithoutProgress(job) + (isExcused ? 0 : 1)
+  const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : (job.fruitless ?? 0) + (isExcused ? 0 : 1)
   const headway = { ...furthest(current, job.headway), ranMs: Math.max(longestMs, ranMs) }
   return { again: fruitless < restartLimit(transition, job), judged: { headway, fruitless } }
 }
@@ -80,11 +80,6 @@ export function withGiveUpReason(transition: Transition, job: Job, outcome: Outc
       ? 'not restarted, because --restarts is 0'
       : `gave up after ${restartsOf(job)} restarts, because the last ${job.fruitless} made no progress over an earlier attempt; --restarts N allows more`
   return { ...outcome, detail: [outcome.detail, reason].filter((part) => part !== '').join('; ') }
-}
-
-/** Consecutive restarts without progress. Jobs from older versions recorded only their total restarts. */
-function restartsWithoutProgress(job: Job): number {
-  return job.fruitless ?? restartsOf(job)
 }
 
 /** The limit on consecutive restarts without progress. 0 disables restarts. */

@@ -30,48 +30,28 @@ function sealedBytes(offer: JobOffer): number {
 test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB', (t) => {
   const image = { list: text(64), sizeBytes: 1e10, diskBytes: 1e10, host: text(40), arch: 'arm64', libc: '2.36' }
   const largest = (...without: Feature[]): Partial<Requirements> => {
-    // No job requires these features: providers only advertise them.
-    const absent: Feature[] = [
-      ...without,
-      // A job requires this or `subdir`, which is as long.
-      Feature.inPlace,
-      Feature.paidGrace,
-      Feature.advance,
-      Feature.leadFiles,
-      Feature.jointBackups,
-      Feature.packing,
-      Feature.streams,
-      Feature.rayOnDemand
-    ]
+    // No job requires these: providers only advertise them.
+    const absent: Feature[] = [...without, Feature.packing, Feature.streams]
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
     return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
-  const range = [Feature.elasticRay, Feature.outages]
   // A job has a conda environment or a digest of requirements.
   const either = (...without: Feature[]): Array<Partial<Requirements>> => [
     largest(...without, Feature.conda, Feature.pixi),
     { ...largest(...without), requirements: '' }
   ]
   // A range has no ranks, and is no dev session or Slurm script.
-  const ranges = either(
-    Feature.totalGpus,
-    Feature.split,
-    Feature.sync,
-    Feature.mpi,
-    Feature.dev,
-    Feature.slurm,
-    Feature.slurmSignal
-  )
+  const ranges = either(Feature.split, Feature.mpi, Feature.dev, Feature.slurm)
   const cases = [
     {},
-    // Only jobs for one provider are split, and those need no sync, MPI or mount.
-    ...either(...range, Feature.totalGpus, Feature.sync, Feature.mpi, Feature.shared),
+    // Only jobs for one provider are split, and those need no MPI or mount.
+    ...either(Feature.mpi, Feature.shared),
     ...ranges.map((needs) => ({ ...needs, maxNodes: 256 })),
     // A dev session is no Slurm script.
-    ...either(...range, Feature.totalGpus, Feature.split, Feature.dev),
-    ...either(...range, Feature.totalGpus, Feature.split, Feature.slurm, Feature.slurmSignal),
+    ...either(Feature.split, Feature.dev),
+    ...either(Feature.split, Feature.slurm),
     // A total of GPUs excludes all that assumes equal counts.
-    ...either(...range, Feature.split, Feature.sync, Feature.mpi, Feature.slurm, Feature.slurmSignal).map((needs) => ({
+    ...either(Feature.split, Feature.mpi, Feature.slurm).map((needs) => ({
       ...needs,
       totalGpus: 256
     }))

@@ -6,24 +6,18 @@ import type { Transition } from './transition.ts'
 import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
-import { hasRevision, Revision } from '../revision.ts'
 import { turnField } from './turn.ts'
 import { sizeOf } from '../market/turn.ts'
 import { memberNeeds } from '../fit/total.ts'
 
-/**
- * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
- * characters.
- */
+/** The size budget for addresses, which keeps an offer within 1 KiB (README, section 5). */
 const OFFER_ADDRS_CHARS = 384
-const OFFER_NAME_BYTES = 64
 /** Bytes reserved for `oneIn` (one in N providers should answer), which is set when the offer is gossiped. */
 const ONE_IN_BYTES = 6
 
 /** The current attempt's offer, in the form that is sent directly to one provider. */
 export function offerOf(transition: Transition, job: Job): JobOffer {
-  const { name } = job.spec
-  // Older providers know no total. They must take the job for a gang that needs one GPU of theirs.
+  // For a total of GPUs, the offer states the least that a member leases.
   const needs = memberNeeds(payingNeeds(transition, job), 1)
   const addrs = takeWithinLength(transition.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
@@ -32,15 +26,12 @@ export function offerOf(transition: Transition, job: Job): JobOffer {
   const priceField = (lacksPrices(job) || checksCeiling) && { asksPrice: true }
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...priceField } as const
   // Offers are public, so the job's name is revealed only in Awards.
-  if (hasRevision(transition.context, Revision.queues))
-    return trimOffer({
-      ...offer,
-      name: '',
-      ...turnField(transition, job),
-      ...(mayWait(transition, job) ? { waits: true } : {})
-    })
-  const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
-  return trimOffer({ ...offer, name: name.slice(0, chars) })
+  return trimOffer({
+    ...offer,
+    name: '',
+    ...turnField(transition, job),
+    ...(mayWait(transition, job) && { waits: true })
+  })
 }
 
 /**

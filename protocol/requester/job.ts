@@ -40,8 +40,8 @@ export interface PlanRow {
   region: string
   role: 'member' | 'spare' | 'reserve'
   /**
-   * The provider's relation to this node (own, friend or stranger) at planning time. Absent in jobs from older
-   * versions.
+   * The provider's relation to this node (own, friend or stranger) at planning time. Absent if it was not
+   * recorded.
    */
   relation?: Relation
   /** Set in a private network. Texts then call a `stranger` a member. */
@@ -121,7 +121,7 @@ export interface GangMember {
   advanceMs?: number
   /** Who introduced this requester to the member, and the credit granted, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
-  /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */
+  /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent if it was not recorded. */
   speed?: number
   /** For an added member: its rank, the time from Started to its Commit, and whether it has joined the program. */
   replaces?: number
@@ -340,10 +340,7 @@ export function memberOf(gang: Gang | undefined, peer: PeerId | undefined): Gang
   return gang?.members.find((member) => member.peer === peer)
 }
 
-/**
- * Whether a fallback installs the same packages. Compares digests, because jobs submitted by 0.3.0 end with a fallback
- * that has no packages.
- */
+/** Whether a fallback installs the same packages. */
 export function keepsPackages(job: Job, next: Demands): boolean {
   return next.requirements?.sha256 === job.spec.requirements?.sha256
 }

@@ -12,7 +12,6 @@ import {
 } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf, endKey, formerEndKey, type GangMember } from './job.ts'
 import { briefReason } from '../messages/make.ts'
-import { reasonCodeOf } from '../older-texts.ts'
 import { isReturned } from '../messages/roster.ts'
 
 export const REPLACED: Reason = { detail: 'another provider is to take its place', reasonCode: ReasonCode.replaced }
@@ -55,7 +54,7 @@ export function lostPeers(gang: Gang): PeerId[] {
 /** Whether this member was deliberately removed, to be replaced by another provider. */
 export function isReplaced(gang: Gang, peer: PeerId): boolean {
   const loss = gang.lost?.[peer]
-  return loss?.replaced === true || reasonCodeOf(loss) === ReasonCode.replaced
+  return loss?.replaced === true || loss?.reasonCode === ReasonCode.replaced
 }
 
 /** The loss that caused the last restart. Undefined if the provider was deliberately replaced. */

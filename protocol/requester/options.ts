@@ -4,7 +4,6 @@ import type { JobSpec } from '../job-spec.ts'
 import type { PeerOptions } from '../state-machine.ts'
 import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
 import type { PeerId, Terms } from '../messages/messages.ts'
-import { Revision } from '../revision.ts'
 
 export interface RequesterOptions extends PeerOptions {
   /** Ranks bids. Default: by completion time, then price, then a hash. */
@@ -32,7 +31,6 @@ export function createContext(options: RequesterOptions): RequesterContext {
   const ranker = options.ranker ?? createCompletionRanker(options.hash)
   return {
     maxRestarts: MAX_RESTARTS,
-    revision: Revision.current,
     onlyProved: false,
     ...options,
     ranker,

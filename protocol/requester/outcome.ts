@@ -4,7 +4,6 @@ import { EndCause, type Outcome, ReasonCode } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
 import type { Job } from './job.ts'
 import { unpaidReason } from './payment/obstacles.ts'
-import { reasonCodeOf } from '../older-texts.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.notStarted,
@@ -45,7 +44,7 @@ export function isFinalFault({ cause, diagnosis }: Pick<Outcome, 'cause' | 'diag
  * an ordinary stop. A program that exited by itself keeps its outcome.
  */
 export function withUnpaidReason({ unpaid, unpaidCode, spec }: Job, outcome: Outcome): Outcome {
-  const isAdvanceOver = outcome.cause === EndCause.unpaid && reasonCodeOf(outcome) === ReasonCode.advanceUsedUp
+  const isAdvanceOver = outcome.cause === EndCause.unpaid && outcome.reasonCode === ReasonCode.advanceUsedUp
   if (isAdvanceOver && spec.needs.minNodes === 0) return outcomeOf(EndCause.unpaid, unpaidReason('maxCost'))
   const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
   if (unpaid === undefined || !isStopped) return outcome

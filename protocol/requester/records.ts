@@ -21,6 +21,8 @@ export type RequesterDurable =
   | { type: 'requester/submitted'; job: JobId; spec: JobSpec; trace: string; at: number; readyAt?: number }
   /** The job waits for other jobs. `submitted` replaces it when the wait is over. */
   | { type: 'requester/deferred'; job: JobId; spec: JobSpec; trace: string; at: number; waitsFor: AwaitedJob[] }
+  /** Replaces the job's `JobSpec.waitMs`. */
+  | { type: 'requester/waitExtended'; job: JobId; waitMs: number }
   | { type: 'requester/offered'; job: JobId; attempt: number; isSplit?: true }
   | { type: 'requester/planned'; job: JobId; attempt: number; plan: PlanRow[]; funnel: Funnel; nodes?: number }
   | { type: 'requester/awarded'; job: JobId; attempt: number; peers: PeerId[] }
@@ -140,12 +142,7 @@ export type RequesterVolatile = {
 /** Updates some of the payment accounts. It is journaled, and belongs to no job. */
 export type Accounted = { type: 'requester/accounted' } & Partial<Accounts>
 
-/**
- * Replaces a job's `JobSpec.waitMs`. It is journaled. After a downgrade, 0.7.0 skips it because it has no field `job`.
- */
-export type WaitExtended = { type: 'requester/waitExtended'; id: JobId; waitMs: number }
-
-export type RequesterRecord = RequesterDurable | Accounted | WaitExtended | RequesterVolatile
+export type RequesterRecord = RequesterDurable | Accounted | RequesterVolatile
 
 /** The event of `JOB_TRANSITIONS` that a record stands for. Other records do not change a job's state. */
 export const RECORD_EVENTS: Readonly<Partial<Record<RequesterRecord['type'], JobEvent>>> = Object.freeze({

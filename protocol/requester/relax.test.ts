@@ -71,24 +71,13 @@ test('a job for whose Python there is no provider asks again for any, with its p
   t.like(script.job(), { state: 'running', spec: { requirements, needs: { python: '' } } })
 })
 
-test("a job takes an older provider's Ray without a warning about its Python", (t) => {
-  const spec = preferringPython()
-  const script = new Script().offered([], { ...spec, needs: { ...spec.needs, python: '', features: ['other-ray'] } })
-  script.candidates(['p1'])
-  script.receive('p1', bidOf({ name: 'p1' }))
-  while (script.job().relaxed === undefined) script.pass(10)
-  runAgain(script, ['p1'])
-  t.is(script.job().state, 'running')
-  t.is(script.event('job:relaxed'), undefined)
-})
-
-test('a job asks for no less if providers are busy, nor does one of 0.3.0 that could do without its packages', (t) => {
-  const old = { ...preferringPython(), otherwise: [{ needs: needsOf({}) }] }
+test('a job asks for no less if providers are busy, nor does it drop packages that are not optional', (t) => {
+  const bare = { ...preferringPython(), otherwise: [{ needs: needsOf({}) }] }
   const busy = { ...refusal(RefusalCode.busy), final: false }
   for (const [spec, answer] of [
     [preferringPython(), busy],
-    [old, busy],
-    [old, refusal(RefusalCode.environment)]
+    [bare, busy],
+    [bare, refusal(RefusalCode.environment)]
   ] as const) {
     const script = new Script().offered([], spec)
     script.candidates(['p1'])
@@ -185,16 +174,6 @@ test('the reason for wheels is the failed installation, not that its provider is
   }
 })
 
-test('a job keeps its own Ray while its only provider is silent', (t) => {
-  const spec = { ...preferringPython(), waitMs: 600_000 }
-  const script = new Script().offered([], { ...spec, needs: { ...spec.needs, features: ['other-ray'] } })
-  for (let second = 0; second < 120; second++) {
-    if (script.job().state === 'offered') script.candidates(['p1'])
-    script.pass(1000)
-  }
-  t.like(script.job(), { relaxed: undefined, spec: { needs: { features: ['other-ray'] } } })
-})
-
 const pypi = { sha256: 'b'.repeat(64), sizeBytes: 9 }
 const withOwnTorch = (waitMs = 0): JobSpec => ({
   ...preferringPython(),
@@ -226,8 +205,12 @@ function search(script: Script, answers: Record<string, Refusal | undefined>, se
 test("a provider that cannot get the user's torch runs PyPI's, also after a restart of the requester", (t) => {
   for (const failure of [
     { cause: EndCause.preparing, reasonCode: ReasonCode.environment, detail: 'no index' },
-    { cause: EndCause.preparing, detail: 'no index, says 0.6.0' },
-    { cause: EndCause.environmentFailed, detail: "'torch==2.13.0+cu126': no such version" }
+    {
+      cause: EndCause.environmentFailed,
+      reasonCode: ReasonCode.packages,
+      detail: 'no such version',
+      diagnosis: { isTorchBuild: true }
+    }
   ]) {
     const script = new Script().offered(['p1'], withOwnTorch()).grant('p1').lease('p1')
     search(script.receive('p1', leaseEnd(script, 'p1', failure)), {}, 60)
@@ -298,23 +281,17 @@ test('a job tries an older driver before it drops optional packages', (t) => {
 })
 
 test('a job whose lock needs a newer driver moves on, and returns to the older one only if it finds no other', (t) => {
-  const textOf070 =
-    'from compute capability 10.0, vllm 0.35.0 needs driver 595 to compile its kernels; this provider has 580.1'
-  for (const reason of [
-    { reasonCode: ReasonCode.ptxDriver, detail: 'too old' },
-    { reasonCode: ReasonCode.environment, detail: textOf070 }
-  ]) {
-    const failed = (): Script => {
-      const script = new Script().offered(['p1'], withOlderDriver(preferringPython())).grant('p1').lease('p1')
-      return script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing, ...reason }))
-    }
-    const moved = failed()
-    runAgain(moved, ['p2'])
-    t.like(moved.job(), { state: 'running', concessions: undefined })
-    const returned = search(failed(), {}, 60)
-    runAgain(returned, ['p1'])
-    t.like(returned.job(), { state: 'running', concessions: { driverBelow: '595' } })
+  const reason = { reasonCode: ReasonCode.ptxDriver, detail: 'too old' }
+  const failed = (): Script => {
+    const script = new Script().offered(['p1'], withOlderDriver(preferringPython())).grant('p1').lease('p1')
+    return script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing, ...reason }))
   }
+  const moved = failed()
+  runAgain(moved, ['p2'])
+  t.like(moved.job(), { state: 'running', concessions: undefined })
+  const returned = search(failed(), {}, 60)
+  runAgain(returned, ['p1'])
+  t.like(returned.job(), { state: 'running', concessions: { driverBelow: '595' } })
 })
 
 test('a driver that is too old for torch itself is no reason to try older ones', (t) => {

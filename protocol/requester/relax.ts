@@ -1,9 +1,9 @@
 /**
  * Fallback requirements for a job that cannot start: any Python version instead of the project's, or wheels instead of
- * a conda environment, or the provider's Ray. Packages are dropped only if the job was submitted with that fallback.
+ * a conda environment. Packages are dropped only if the job was submitted with that fallback.
  * As a last resort, a job takes one of its alternatives: PyPI's build of torch, or an older driver.
  */
-import { needsConda, needsOtherRay } from '../fit/features.ts'
+import { needsConda } from '../fit/features.ts'
 import { meetsMinVersion } from '../fit/nvidia.ts'
 import type { Alternative, Demands } from '../job-spec.ts'
 import { EndCause, type JobId, type Outcome, type Reason, RefusalCode, ReasonCode } from '../messages/messages.ts'
@@ -12,7 +12,6 @@ import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
 import type { Transition } from './transition.ts'
 import { asUnsplit } from './split.ts'
-import { lacksPtxDriver, reasonCodeOf } from '../older-texts.ts'
 
 /**
  * Switches to the next fallback, if there is one and the job has never started.
@@ -36,9 +35,7 @@ export function relax(transition: Transition, id: JobId, why: string, funnel?: J
       (blamesPackages(job, next, funnel) && dropPackages(transition, id, why))
     )
   transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
-  // A different Ray version needs no event here: it is reported when the installed packages are compared.
-  const losesRay = needsOtherRay(job.spec.needs) && !needsOtherRay(next.needs)
-  if (!losesRay) transition.emit(job, 'job:relaxed', { why, packages: true })
+  transition.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 
@@ -80,23 +77,25 @@ function mayHelp(job: Job, { concessions, choices: [next] }: Alternative, funnel
   )
 }
 
-function failuresOf({ ends, lastFailure }: Job): Array<Reason & { cause: EndCause }> {
+function failuresOf({ ends, lastFailure }: Job): Reason[] {
   return [...(lastFailure === undefined ? [] : [lastFailure]), ...Object.values(ends).map(({ end }) => end)]
 }
 
-/** The latest failure that may come from the packages. Providers before 0.7.0 give no reason code. */
+/** Whether a provider's driver cannot compile the kernels in the job's lock. */
+function lacksPtxDriver({ reasonCode }: Reason): boolean {
+  return reasonCode === ReasonCode.ptxDriver
+}
+
+/** The latest failure that may come from the packages. */
 function failedInstallation(job: Job): Reason | undefined {
-  return failuresOf(job).findLast((end) => {
-    if (lacksPtxDriver(end)) return false
-    const code = reasonCodeOf(end)
-    if (code !== undefined) return code === ReasonCode.environment || code === ReasonCode.packages
-    return end.cause === EndCause.preparing || end.cause === EndCause.environmentFailed
-  })
+  return failuresOf(job).findLast(
+    ({ reasonCode }) => reasonCode === ReasonCode.environment || reasonCode === ReasonCode.packages
+  )
 }
 
 /** Skips to the job's fallback with wheels if its conda environment cannot be solved. */
 export function relaxUnsolved(transition: Transition, id: JobId, failure: Outcome | undefined): boolean {
-  if (failure === undefined || reasonCodeOf(failure) !== ReasonCode.condaUnsolved) return false
+  if (failure?.reasonCode !== ReasonCode.condaUnsolved) return false
   const wheelsIndex = transition.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
   if (!needsConda(transition.job(id).spec.needs) || wheelsIndex < 0) return false
   for (let step = 0; step <= wheelsIndex; step++) if (!relax(transition, id, failure.detail)) return false

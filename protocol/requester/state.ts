@@ -338,7 +338,7 @@ export function liveOf(state: RequesterState, job: JobId): JobLive {
 
 /**
  * Counts the providers that reached each stage of this attempt's search. A bid that does not fit counts as a refusal:
- * its provider is faulty, or too old to know all requirements.
+ * its provider is faulty, or got a trimmed offer.
  */
 export function funnelOf(
   live: JobLive,

@@ -1,7 +1,6 @@
 /** A job's rank in the providers' queues (README, section 5.1). */
 import { isSameKind, restartsAge, sizeOf } from '../market/turn.ts'
 import type { JobOffer, Requirements } from '../messages/messages.ts'
-import { hasRevision, Revision } from '../revision.ts'
 import { gangOf, type Job, queuedAt } from './job.ts'
 import { JobState } from './job-states.ts'
 import type { RequesterState } from './state.ts'
@@ -21,10 +20,10 @@ export function unitsInUse({ jobs }: RequesterState, needs: Requirements): numbe
 
 /** Outside a private network, only a job that may claim has a turn, and it does not reveal what its requester holds. */
 export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'turn'> {
-  const { state, context } = transition
+  const { state } = transition
   const { needs } = job.spec
   const isPrivate = state.policy?.isPrivate === true
-  if (!hasRevision(context, Revision.current) || (!isPrivate && sizeOf(needs) === 1)) return {}
+  if (!isPrivate && sizeOf(needs) === 1) return {}
   let sinceAt = transition.live(job.job).turnSinceAt ?? queuedAt(job)
   for (const other of Object.values(state.jobs)) {
     const hasRun = gangOf(other)?.startedAt !== undefined && !LEASED_STATES.includes(other.state)

@@ -13,7 +13,7 @@ const spec = {
 const at = (peer: string, members: string[] = [], features = ['volumes']) =>
   volumesAt(spec, contacts, { peer, versions: { features } }, members)
 
-test('the default cache is out of reach of strangers, other friends and older providers', (t) => {
+test('the default cache is out of reach of strangers, other friends and providers without volumes', (t) => {
   for (const found of [at('me'), at('anna1'), at('anna1', ['anna2', 'me'])]) t.deepEqual(found, spec.volumes)
   for (const found of [
     at('stranger'),

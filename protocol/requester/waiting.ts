@@ -12,7 +12,6 @@ import { priceFields } from './payment/prices.ts'
 import { bestQueue, PLACING_STATES } from './queues.ts'
 import type { WaitForBusy } from './state.ts'
 import type { Transition } from './transition.ts'
-import { hasRevision, Revision } from '../revision.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
 const BUSY_RETRY_MS = 5_000
@@ -46,7 +45,7 @@ export function extendWait(transition: Transition, id: JobId, leftMs: number): v
   const { wallMs } = transition.at
   const waitMs = Math.ceil(Math.max(0, wallMs - queuedAt(job)) + leftMs)
   if (waitMs <= job.spec.waitMs) return
-  transition.record({ type: 'requester/waitExtended', id, waitMs })
+  transition.record({ type: 'requester/waitExtended', job: id, waitMs })
   const { waits } = transition.live(id)
   const untilAt = Math.max(waits?.untilAt ?? 0, wallMs + leftMs)
   if (waits !== undefined) transition.updateLive(id, { waits: { ...waits, untilAt } })
@@ -56,7 +55,7 @@ export function extendWait(transition: Transition, id: JobId, leftMs: number): v
 /** What is left of the day for which a restart, a trial or a replica outwaits busy providers. */
 function longWaitLeftMs(transition: Transition, job: Job): number {
   const applies = restartsOf(job) > 0 || job.spec.waitsWhileBusy === true
-  if (!applies || !hasRevision(transition.context, Revision.current)) return 0
+  if (!applies) return 0
   return PROVIDER_WAIT_MS - Math.max(0, transition.at.wallMs - (job.lostAt ?? queuedAt(job)))
 }
 
@@ -96,7 +95,7 @@ export function awaitedProviders(
 /** The providers that a waiting job asks even without an advert, which they withdraw when they close. */
 export function formerProviders(transition: Transition, job: Job): readonly PeerId[] {
   const isWaiting = transition.live(job.job).waits !== undefined || wasBusyLately(transition, job)
-  return isWaiting && hasRevision(transition.context, Revision.current) ? (job.fitting ?? []) : []
+  return isWaiting ? (job.fitting ?? []) : []
 }
 
 /** Whether the job waits for busy providers. It always does after a failure, restart or fallback. */
@@ -137,24 +136,22 @@ export function waitForBusy(
   const leftMs = waitLeftMs(transition, job, isLongWait)
   const pauseMs = nextOfferDelayMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
-  if (hasRevision(transition.context, Revision.queues)) {
-    // The number of providers that have queued the job and will send Free. `line` is a provider's queue length.
-    const calls = busy.filter(([, { line = 0 }]) => line > 0).length
-    const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
-      problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
-    )
-    const queue = bestQueue(job, busy)
-    const waits = {
-      busy: busy.length,
-      calls,
-      ...closedField(busy, transition.at.wallMs),
-      ...(queue && { queue }),
-      ...(pools.length > 0 && { pools }),
-      ...(leftMs > 0 ? { untilAt: transition.at.wallMs + leftMs } : {})
-    }
-    transition.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
-    transition.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
+  // The number of providers that have queued the job and will send Free. `line` is a provider's queue length.
+  const calls = busy.filter(([, { line = 0 }]) => line > 0).length
+  const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
+    problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
+  )
+  const queue = bestQueue(job, busy)
+  const waits = {
+    busy: busy.length,
+    calls,
+    ...closedField(busy, transition.at.wallMs),
+    ...(queue && { queue }),
+    ...(pools.length > 0 && { pools }),
+    ...(leftMs > 0 ? { untilAt: transition.at.wallMs + leftMs } : {})
   }
+  transition.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
+  transition.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
   retryAttempt(transition, job.job, {
     failure: undefined,
     counted,

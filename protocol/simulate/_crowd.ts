@@ -1,7 +1,6 @@
 /** Scenarios in which more jobs want GPUs than there are. */
 import { jobIdOf } from '../job-id.ts'
-import { Revision } from '../revision.ts'
-import { createRng, type Rng } from '../rng.ts'
+import { createRng } from '../rng.ts'
 import { hash } from './_seeds.ts'
 import { drawScenario, type FaultPlan, type JobPlan, type Scenario } from './scenario.ts'
 
@@ -9,11 +8,7 @@ import { drawScenario, type FaultPlan, type JobPlan, type Scenario } from './sce
 const WAIT_MS = 3_600_000
 
 /** Two providers with one GPU each, and four requesters that want them for three jobs each at the same time. */
-export function crowd(
-  seed: number,
-  isFaulty: boolean,
-  revisionOf: (rng: Rng) => Revision = () => Revision.current
-): Scenario {
+export function crowd(seed: number, isFaulty: boolean): Scenario {
   const rng = createRng(seed).fork('crowd')
   const drawn = drawScenario(seed, rng.fork('nodes'), false, hash)
   const [first, second, ...others] = Array.from({ length: 6 }, (_, at) => {
@@ -25,8 +20,7 @@ export function crowd(
       self,
       settings,
       skewMs: rng.below(28_000) - 14_000,
-      driftPpm: rng.below(400) - 200,
-      revision: revisionOf(rng)
+      driftPpm: rng.below(400) - 200
     }
   })
   const [plan] = drawn.jobs

@@ -81,11 +81,18 @@ test('a ban at any moment of the placement keeps later awards away, and all jobs
     scenario.faults = scenario.faults.filter(({ type }) => type !== 'slowDisk')
     scenario.faults.push({ type: 'contacts', atMs, peer, contacts: contactsOf(peer, STRANGERS) })
     const { problems, log } = simulate(seed, { hash, faulty: true, scenario, keepLog: true })
+    // A ban does not end an attempt that has started, so its members still get its amendments.
+    const isAmendment = (line: (typeof log)[number]): boolean =>
+      line['type'] === 'commit' &&
+      log
+        .slice(0, log.indexOf(line))
+        .some(({ event, job, attempt }) => event === 'job:started' && job === line.job && attempt === line.attempt)
     const late = log
       .filter(({ node, event, at }) => node === peer && event === 'message:sent' && Number(at) > atMs + 20)
       .filter(
         ({ type, to }) => ['jobOffer', 'award', 'commit'].includes(String(type)) && STRANGERS.includes(String(to))
       )
+      .filter((line) => !isAmendment(line))
     t.deepEqual([...problems, ...late], [], `SWARM_SEED=${seed}`)
     if (log.some(({ detail }) => String(detail).includes('no longer allowed'))) interrupted += 1
   }

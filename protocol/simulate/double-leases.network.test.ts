@@ -5,7 +5,6 @@ import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { DUPLICATE_SUFFIX } from './double-leases.ts'
 import { simulate } from './run.ts'
 import { drawScenario, gangSpec, providerSettings, type FaultPlan, type Scenario } from './scenario.ts'
-import { Revision } from '../revision.ts'
 
 /** Crashes of providers that come back with an older journal, some with a clock that somebody has set. */
 function restores(rng: Rng, { nodes, healAtMs }: Scenario): FaultPlan[] {
@@ -23,7 +22,6 @@ test('no provider whose journal is restored from an older copy can be convicted'
   let ended = 0
   for (let seed = 0; seed < SEEDS; seed++) {
     const drawn = drawScenario(seed, createRng(seed).fork('scenario'), true, hash)
-    for (const node of drawn.nodes) node.revision = Revision.current
     const scenario = { ...drawn, faults: [...drawn.faults, ...restores(createRng(seed).fork('restores'), drawn)] }
     // Such a node has forgotten promises, so other invariants do not hold.
     const { convicted, outcomes } = simulate(seed, { hash, faulty: true, scenario })

@@ -5,7 +5,6 @@ import { crowd } from './_crowd.ts'
 import { hash } from './_seeds.ts'
 import { simulate } from './run.ts'
 import type { JobPlan, Scenario } from './scenario.ts'
-import { Revision } from '../revision.ts'
 
 const FRIENDS = ['r2', 'r3', 'r4', 'r5']
 const NAMES = 'abcd'
@@ -71,11 +70,10 @@ test('a waiting job hears its place whenever that changes', (t) => {
 
 test('with lost messages and crashes, all jobs of friends end and the invariants hold', (t) => {
   for (let seed = 0; seed < 20; seed++) {
-    const drawn = crowd(seed, true, (rng) => (rng.below(4) === 0 ? 1 : 2))
-    const nodes = drawn.nodes.map((node, at) => ({
+    const drawn = crowd(seed, true)
+    const nodes = drawn.nodes.map((node) => ({
       ...node,
-      settings: { ...node.settings, friends: FRIENDS.slice(1) },
-      revision: (at + seed) % 3 > 0 ? Revision.current : Revision.queues
+      settings: { ...node.settings, friends: FRIENDS.slice(1) }
     }))
     t.deepEqual(simulate(seed, { hash, faulty: true, scenario: { ...drawn, nodes } }).problems, [], `seed ${seed}`)
   }

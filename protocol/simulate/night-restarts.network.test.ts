@@ -22,7 +22,7 @@ interface Night {
 
 /** Returns a function that finds the events of the laptop's job. */
 function run(t: ExecutionContext, { faults, nodes = 1, rivals = [], spec }: Night): (event: string) => LogLine[] {
-  const drawn = drawNight(SEED, { hash, areFriends: true, outlastsSilence: true, hourMs: 2 * MINUTE_MS })
+  const drawn = drawNight(SEED, { hash, areFriends: true, hourMs: 2 * MINUTE_MS })
   const job = drawn.jobs[0] as JobPlan
   const needs = { ...job.spec.needs, nodes, minNodes: 1 }
   const jobs = [{ ...job, spec: { ...job.spec, ...spec, needs } }, ...rivals]

@@ -22,8 +22,7 @@ const RIVAL = 'rival'
 export interface NightOptions {
   hash: Hash
   areFriends: boolean
-  /** If false, all nodes behave as in release 0.5.0. */
-  outlastsSilence: boolean
+  outlastsSilence?: boolean
   /**
    * The length of a simulated hour. A shorter one makes a run cheaper. The protocol's timeouts do not shrink with it.
    */
@@ -36,7 +35,7 @@ export interface NightOptions {
  * night.
  */
 export function drawNight(seed: number, options: NightOptions): Scenario {
-  const { hash, hourMs, outlastsSilence } = options
+  const { hash, hourMs } = options
   const rng = createRng(seed)
   const providers = rng.below(4) === 0 ? ['p0', 'p1'] : ['p0']
   const leavesAtMs = 10_000 + rng.below(10 * hourMs)
@@ -45,7 +44,7 @@ export function drawNight(seed: number, options: NightOptions): Scenario {
   const spec = {
     ...baseSpec,
     needs: { ...baseSpec.needs, termMs: 12 * hourMs },
-    ...(outlastsSilence && { outlastsSilence })
+    outlastsSilence: true
   }
   const jobs = [jobOf(hash, LAPTOP, 100, spec)]
   if (rng.below(2) === 0) jobs.push(rivalJob(hash, leavesAtMs + rng.below(nightMs)))
@@ -89,8 +88,7 @@ function drawNode(rng: Rng, self: PeerId, providers: PeerId[], options: NightOpt
     self,
     settings: {
       ...providerSettings(self, providers.includes(self)),
-      friends,
-      ...(options.outlastsSilence && { maxOrphanMs: 0 })
+      friends
     },
     contacts: { mine: [self], friends: Object.fromEntries(friends.map((peer) => [peer, peer])), banned: [] },
     skewMs: rng.below(20_000) - 10_000,

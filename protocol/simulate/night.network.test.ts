@@ -11,7 +11,7 @@ import type { FaultPlan, JobPlan } from './scenario.ts'
 
 const MINUTE_MS = 60_000
 /** The job takes 16 minutes, with a limit of 24. */
-const OPTIONS = { hash, areFriends: true, outlastsSilence: true, hourMs: 2 * MINUTE_MS }
+const OPTIONS = { hash, areFriends: true, hourMs: 2 * MINUTE_MS }
 
 interface Night {
   nodes?: 1 | 2

@@ -30,15 +30,6 @@ import { asOneGpu } from './double-leases.ts'
 import type { FaultPlan } from './scenario.ts'
 import { TimerCheck } from './timer-check.ts'
 import { World, type WorldOptions } from './world.ts'
-import { Revision } from '../revision.ts'
-
-/** Message types that release 0.2 does not know. */
-const QUEUE_MESSAGE_TYPES: ReadonlySet<string> = new Set([
-  'free',
-  'introduction',
-  'introductionShown',
-  'introductionUsed'
-])
 
 /** The maximum write latency of a healthy disk. */
 const WRITE_MS = 4
@@ -76,8 +67,6 @@ export interface NodeOptions {
    * @default false
    */
   cheats?: boolean
-  /** The drivers of earlier revisions deliver stale timers, which tests the check for them. */
-  driverRevision?: Revision | undefined
   /** The node's estimate of the network's size. */
   networkNodes: number
   extension?: NodeExtension | undefined
@@ -254,10 +243,6 @@ export class SimNode implements Endpoint {
     const isOutsideValidity = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
     if (isOutsideValidity && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
     this.#logMessage('message:received', message.body, { from: message.from, via, id })
-    if (this.#options.peer.revision === Revision.polling && QUEUE_MESSAGE_TYPES.has(message.body.type))
-      this.#options.fail(
-        `${this.self}: got a ${message.body.type} of ${message.from}, which older versions do not know`
-      )
     this.input({ type: 'message', message, via }, id)
   }
 
@@ -279,7 +264,7 @@ export class SimNode implements Endpoint {
   }
 
   #createDriver(state: PeerState): Driver<PeerState, PeerRecord> {
-    const { rng, fail, driverRevision, extension } = this.#options
+    const { rng, fail, extension } = this.#options
     let observed: LogLine[] = []
     const timers = new TimerCheck()
     return new Driver<PeerState, PeerRecord>({
@@ -293,7 +278,6 @@ export class SimNode implements Endpoint {
         }
       },
       state,
-      revision: driverRevision,
       clock: () => ({ monoMs: this.#clock.monoMs, wallMs: this.#clock.wallMs, rng }),
       store: (entry) => this.#write(entry),
       world: (effect) => this.#run(effect),

@@ -21,7 +21,7 @@ function jobOf(number: number, atMs: number, runMs: number, needs: Partial<Requi
 
 /**
  * Runs the jobs, and checks after each hold that its provider has promised no more than it has.
- * @param slots `maxSlots` of each provider. With 0 it ignores `packed`, as 0.3.0 does
+ * @param slots `maxSlots` of each provider. With 0 it ignores `packed`
  */
 function run(t: ExecutionContext, base: Scenario, slots: number[], jobs: JobPlan[]) {
   const nodes = base.nodes.map((node, at) => ({
@@ -58,7 +58,7 @@ for (const faulty of [false, true])
   test(`no provider is overbooked or convicted, and every job ends, ${faulty ? 'with' : 'without'} faults`, (t) => {
     const counts = seeds.map((seed) => {
       const rng = createRng(seed).fork('sizes')
-      const base = crowd(seed, faulty, (own) => (own.below(5) === 0 ? 1 : 2))
+      const base = crowd(seed, faulty)
       const jobs = Array.from({ length: 12 }, (_, at) =>
         jobOf(at, 100 + rng.below(20_000), 2_000 + rng.below(20_000), {
           nodes: rng.below(8) === 0 ? 2 : 1,

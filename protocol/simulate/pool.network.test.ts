@@ -33,13 +33,10 @@ test('a pool at zero starts what a job needs, keeps it for the idle time, and re
   t.true(Math.abs(idleMs - POLICY.idleMs) < 8000, `${idleMs}`)
 })
 
-test('nothing starts for a job that others take, a dry run, a job that cannot fit, or a requester of 0.3.0', (t) => {
+test('nothing starts for a job that others take, a dry run, or a job that cannot fit', (t) => {
   t.like(run(t, [pool(), providerNode('p')], [JOB]), { starts: 0, causes: ['succeeded'] })
   for (const request of [{ spec: { dryRun: true } }, { needs: { nodes: 4 } }, { needs: { cpus: 64 } }])
     t.like(run(t, [pool()], [{ ...JOB, ...request }]), { starts: 0, causes: ['no-provider'] })
-  const older = run(t, [pool()], [{ ...JOB, needs: { isolation: undefined as never } }])
-  t.is(older.starts, 0)
-  t.regex(String(older.events('job:refused')[0]?.['have']), /swarm update/)
 })
 
 test('nothing starts for a requester that the owner does not allow', (t) => {

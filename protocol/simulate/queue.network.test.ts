@@ -3,7 +3,6 @@ import type { LogLine } from '../checker/checker.ts'
 import { crowd } from './_crowd.ts'
 import { hash, SEEDS } from './_seeds.ts'
 import { simulate } from './run.ts'
-import { Revision } from '../revision.ts'
 
 /** The longest time in which a provider had no work although jobs waited, and how long units were kept in vain. */
 function idleMs(log: readonly LogLine[], jobs: number): number {
@@ -33,9 +32,9 @@ test('while jobs wait, a unit that becomes free has the next one within 3 s', (t
   }
 })
 
-test('nobody waits for ever with lost messages, crashes, wrong clocks, and nodes of release 0.2', (t) => {
+test('nobody waits for ever with lost messages, crashes and wrong clocks', (t) => {
   for (const seed of seeds) {
-    const scenario = crowd(seed, true, (rng) => (rng.below(3) === 0 ? Revision.polling : Revision.current))
+    const scenario = crowd(seed, true)
     const { problems } = simulate(seed, { hash, faulty: true, scenario })
     t.deepEqual(problems, [], `seed ${seed}`)
   }

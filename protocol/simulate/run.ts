@@ -13,7 +13,6 @@ import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.ts'
 import { SyncPrograms } from './sync-programs.ts'
 import { gangOf, type Job } from '../requester/job.ts'
-import { Revision } from '../revision.ts'
 import { runRayHead } from './ray-cluster.ts'
 
 /**
@@ -50,8 +49,6 @@ export interface RunOptions {
   scenario?: Scenario
   /** Keeps the event log. @default false */
   keepLog?: boolean
-  /** The drivers of earlier revisions deliver stale timers, which tests the check for them. */
-  driverRevision?: Revision
   extend?: (context: RunContext) => RunExtension
 }
 
@@ -129,7 +126,6 @@ class Run {
       rng: rng.fork(`node ${plan.self}`),
       peer: {
         hash: options.hash,
-        revision: plan.revision ?? Revision.current,
         commitDigest: ({ body }) =>
           `${body.job}/${body.attempt}/${body.members.map((member) => member.grant.body.epoch).join()}`
       },
@@ -150,7 +146,6 @@ class Run {
       driftPpm: plan.driftPpm,
       freeze: scenario.seed % 5 === 0,
       cheats: plan.cheats === true,
-      driverRevision: options.driverRevision,
       networkNodes: scenario.networkNodes ?? 0,
       extension: this.#extension?.forNode(plan.self),
       usesSnapshots: plan.usesSnapshots,

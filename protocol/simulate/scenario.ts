@@ -2,7 +2,6 @@
 import { jobIdOf } from '../job-id.ts'
 import type { Contacts } from '../contacts.ts'
 import type { JobSpec } from '../job-spec.ts'
-import { Revision } from '../revision.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { EndCause, JobId, PeerId, UnitOffer } from '../messages/messages.ts'
@@ -37,8 +36,6 @@ export interface NodePlan {
    * @default false
    */
   cheats?: true
-  /** Default: the current one. */
-  revision?: Revision
   /** Its owner's machines, friends and bans. @default none */
   contacts?: Contacts
   /** The cluster in which the node starts providers, if its settings make it a pool. */
@@ -176,7 +173,6 @@ export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash
   if (faulty) faults.push(...elastic.faults)
   const networkNodes = rng.below(2) === 0 ? 0 : rng.below(MAX_NETWORK_NODES)
   const apart = faulty ? drawUnconnectablePairs(rng.fork('apart'), nodes.slice(0, providers)) : []
-  drawRevisions(rng.fork('editions'), nodes)
   if (faulty) faults.push(...drawSlowDisks(rng.fork('disks'), nodes, healAtMs))
   return { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs: faulty ? healAtMs : 0, networkNodes, apart }
 }
@@ -188,13 +184,6 @@ function drawSlowDisks(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan
     const mostMs = pick(rng, [2_000, 20_000, 180_000])
     return { type: 'slowDisk', atMs, peer: pick(rng, nodes).self, forMs: rng.below(healAtMs - atMs), mostMs }
   })
-}
-
-/** In a third of the runs all nodes behave as release 0.2, in a third all are current, and the others are mixed. */
-function drawRevisions(rng: Rng, nodes: NodePlan[]): void {
-  const kind = rng.below(3)
-  for (const node of nodes)
-    node.revision = kind === 0 || (kind === 1 && rng.below(2) === 0) ? Revision.polling : Revision.current
 }
 
 /** In a third of the runs, some pairs of providers cannot connect. */
@@ -264,7 +253,7 @@ export function settingsOf(name: string, offering: boolean, units: UnitOffer[]):
     maxTermMs: 86_400_000,
     maxArchiveBytes: 1_000_000_000,
     diskMib: 100_000,
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
+    versions: { swarm: '0.9.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
     addrs: [`/ip4/10.0.0.1/tcp/4001/p2p/${name}`],
     runtimeMissing: '',
     notes: {}

@@ -40,11 +40,10 @@ function lab(
   const nodes = Object.entries({ ...gpus, me: [] }).map(([self, sizes]) => {
     const units = [sizes].flat().map((gb, at) => ({ ...unitOf(`${self}:${at}`), memoryGb: gb, vramMib: gb * 1024 }))
     const usual = settingsOf(self, self !== 'me', units)
-    const versions = { ...usual.versions, relayCommit: true, features: self === 'old' ? [] : ['split'] }
     const contacts = { mine: [self], friends, banned: [] }
     return {
       self,
-      settings: { ...usual, versions, ...changes[self] },
+      settings: { ...usual, ...changes[self] },
       skewMs: 0,
       driftPpm: 0,
       contacts
@@ -88,13 +87,12 @@ const FRIENDS = { a: 24, b: 16, c: 12 }
 /** They have room for 42, 28 and 19 layers. */
 const FIRST = 'a:38 b:25 c:17'
 
-test('a provider that fits runs the job unsplit, even a stranger or an older one', (t) => {
-  for (const peer of ['stranger', 'old'])
-    t.like(run(lab({ ...FRIENDS, [peer]: 48 })), { outcome: 'succeeded', gangs: [`${peer}:all`] })
+test('a provider that fits runs the job unsplit, even a stranger', (t) => {
+  t.like(run(lab({ ...FRIENDS, stranger: 48 })), { outcome: 'succeeded', gangs: ['stranger:all'] })
 })
 
-test('a split takes the fewest friends and their largest GPUs, and no stranger or older provider', (t) => {
-  t.deepEqual(run(lab({ ...FRIENDS, stranger: 40, old: 40 })).gangs, [FIRST])
+test('a split takes the fewest friends and their largest GPUs, and no stranger', (t) => {
+  t.deepEqual(run(lab({ ...FRIENDS, stranger: 40 })).gangs, [FIRST])
   t.deepEqual(run(lab({ ...FRIENDS, stranger: 80 }, {}, { stranger: { allow: [] } })).gangs, [FIRST])
   t.regex(run(lab({ ...FRIENDS, d: [8, 24] })).gangs.join(), /^[ad]:40 [ad]:40$/)
 })
@@ -108,8 +106,8 @@ test('only rank 0 needs disk space for the whole model', (t) => {
 test('a failed search names the missing memory and the largest quantization that fits, or the other cause', (t) => {
   // They hold 42 and 26 layers, and 12 more take 6,480 MiB.
   t.regex(
-    run(lab({ a: 24, b: 16, old: 12 })).detail,
-    /^6.4 GB .* missing.* 24 \+ 16 GB; Q3_K_M would fit; not counted: 1 × feature/
+    run(lab({ a: 24, b: 16, c: 12 }, {}, { c: { maxArchiveBytes: 0 } })).detail,
+    /^6.4 GB .* missing.* 24 \+ 16 GB; Q3_K_M would fit; not counted: 1 × upload size/
   )
   t.regex(run(lab({ a: 12, b: 12, c: 12, d: 11, e: 11 })).detail, /12 \+ 12 \+ 12 \+ 11 GB; Q4_0 would fit/)
   t.regex(run(lab({ stranger: 24 })).detail, /offer no GPU/)
@@ -184,7 +182,7 @@ test('under churn and competition, every split holds the model, and only friends
     const rng = createRng(seed)
     const size = (): number => 8 + 4 * rng.below(6)
     const calm = lab(
-      { a: [size(), size()], b: [size(), size()], c: size(), d: size(), e: size(), stranger: 40, old: 40 },
+      { a: [size(), size()], b: [size(), size()], c: size(), d: size(), e: size(), stranger: 40 },
       { waitMs: 120_000 }
     )
     const jobs = calm.jobs.flatMap((job) => [
@@ -197,7 +195,7 @@ test('under churn and competition, every split holds the model, and only friends
     })
     const { network } = drawScenario(seed, rng, true, hash)
     const { outcome, gangs, commits } = run({ ...calm, jobs, faults, network, healAtMs: 130_000 }, seed, true)
-    t.notRegex(gangs.join(), /stranger|old|all/, `SWARM_SEED=${seed}`)
+    t.notRegex(gangs.join(), /stranger|all/, `SWARM_SEED=${seed}`)
     if (outcome === 'succeeded' && new Set(gangs.filter((_, at) => commits[at]?.job === JOB)).size > 1) exchanged++
   }
   t.log(`${exchanged} of ${seeds.length} jobs succeeded after an exchange of members`)

@@ -4,9 +4,7 @@ import { jobIdOf } from '../job-id.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { NO_FAULTS } from './network.ts'
-import { simulate } from './run.ts'
 import { type FaultPlan, gangSpec, providerSettings, type Scenario } from './scenario.ts'
-import { Revision } from '../revision.ts'
 
 const TWO_HOURS_MS = 7_200_000
 /** Without faults, every program has started by then. */
@@ -31,19 +29,6 @@ function oneJob(seed: number, drawFault: (rng: Rng, peers: string[], runMs: numb
   const healAtMs = fault.type === 'suspend' ? fault.atMs + fault.forMs + fault.offlineMs : 0
   return { seed, nodes, jobs: [job], network: NO_FAULTS, faults: [fault], healAtMs }
 }
-
-test('without the driver’s guard, random faults reveal stale timers, also those that end a phase', (t) => {
-  const found = Array.from({ length: RUNS }, (_, seed) =>
-    simulate(seed, { hash, faulty: true, driverRevision: Revision.queues }).problems.map(
-      (text) => `seed ${seed}, ${text}`
-    )
-  ).flat()
-  for (const kind of [/I12 \w+: provider\/phase\/\S+ fired \d+ ms early/, /I12 \w+: requester\/\S+\/phase fired/]) {
-    const example = found.find((text) => kind.test(text))
-    t.log(example)
-    t.truthy(example, String(kind))
-  }
-})
 
 test('a job succeeds and its receipts are signed if any one clock jumps by two hours', (t) => {
   for (let seed = 0; seed < RUNS; seed++) {

@@ -5,7 +5,6 @@ import type { Params } from './space.ts'
 import type { Study, StudyPlan, StudyRecord, Trial } from './study.ts'
 import { dueRung, hasEndedWithoutResult, lastValue, valuesAtRung } from './study.ts'
 import { hasJob, isOver, TrialPhase } from './trial-phases.ts'
-import { endedWithStudy } from '../older-texts.ts'
 import { MAX_OWNER_STOPS } from '../messages/owner-stop.ts'
 
 /**
@@ -13,8 +12,6 @@ import { MAX_OWNER_STOPS } from '../messages/owner-stop.ts'
  * began.
  */
 export type JobEnd = 'succeeded' | 'failed' | 'stopped' | 'lost' | 'unplaced'
-
-const STUDY_ENDED = 'the study ended'
 
 /** What can happen to a study. */
 export type StudyInput =
@@ -122,8 +119,8 @@ function onOpen(
  * Whether a trial was still waiting for a provider when the study was stopped. Such trials are retried, so that a stop
  * does not use them up.
  */
-function neverRan({ phase, providers, reports, ...why }: Trial): boolean {
-  return phase === TrialPhase.stopped && endedWithStudy(why) && providers.length + reports.length === 0
+function neverRan({ phase, providers, reports, reasonCode }: Trial): boolean {
+  return phase === TrialPhase.stopped && reasonCode === 'study-ended' && providers.length + reports.length === 0
 }
 
 function onProposed(study: Study, plan: StudyPlan, params: Params | undefined): StudyRecord[] {
@@ -247,7 +244,7 @@ function endTrial(
 function endStudy(study: Study, end: 'stopped' | 'failed', reason: string): StudyRecord[] {
   if (study.end !== undefined) return []
   const records: StudyRecord[] = [{ type: 'study/ended', end, reason }]
-  const why = { reason: `${STUDY_ENDED}: ${end}`, reasonCode: 'study-ended' } as const
+  const why = { reason: `the study ended: ${end}`, reasonCode: 'study-ended' } as const
   for (const trial of study.trials) {
     if (trial.phase === TrialPhase.asked)
       records.push({ type: 'trial/ended', trial: trial.number, as: 'stopped', ...why })

@@ -15,7 +15,7 @@ function sealedBytes(body: Message): number {
   return sealEnvelope(signed, { network: text(32), sign: () => new Uint8Array(64) }).length
 }
 
-test('a host with eight GPUs, relays and all features stays within the message sizes of 0.3.0', (t) => {
+test('a host with eight GPUs, relays and all features stays within the message sizes', (t) => {
   const advert = samples.resourceAdvert as ResourceAdvert
   const bid = samples.bid as Bid
   const host = {

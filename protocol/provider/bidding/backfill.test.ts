@@ -1,5 +1,5 @@
 import test from 'ava'
-import { CLAIM_MS, MAX_BUSY_MS, WAITING_MS } from '../../limits.ts'
+import { CLAIM_MS, MAX_BUSY_MS } from '../../limits.ts'
 import { refusal } from '../../messages/make.ts'
 import { type JobOffer, LEAVES_QUEUE_FIELD, type Turn, WITHDRAWS_CLAIM_FIELD } from '../../messages/messages.ts'
 import { Bench } from '../_bench.ts'
@@ -12,7 +12,6 @@ interface Shape extends Partial<Turn> {
   gpus?: number
   nodes?: number
   hours?: number
-  isOld?: boolean
   divisible?: boolean
   isService?: boolean
 }
@@ -28,7 +27,7 @@ class Machine extends Bench {
 
   offerOf(
     job: string,
-    { gpus = 1, nodes = 1, hours = 24, isOld = false, isService = false, divisible = false, ...turn }: Shape = {}
+    { gpus = 1, nodes = 1, hours = 24, isService = false, divisible = false, ...turn }: Shape = {}
   ): JobOffer {
     const needs = {
       ...NEEDS,
@@ -38,9 +37,9 @@ class Machine extends Bench {
       gpus: { ...NEEDS.gpus!, count: gpus },
       termMs: hours * HOUR_MS
     }
-    const stated = isOld ? {} : { turn: { queuedAt: this.wall, sinceAt: this.wall, inUse: 0, ...turn } }
+    const stated = { queuedAt: this.wall, sinceAt: this.wall, inUse: 0, ...turn }
     const ids = named(job, userOf(job))
-    return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...ids, ...stated }
+    return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...ids, turn: stated }
   }
 
   ask(job: string, shape?: Shape): this {
@@ -87,19 +86,15 @@ for (const network of ['private', 'friends'] as const) {
     t.deepEqual(machine.end('dan/0'), ['eva'])
   })
 
-  test(`${network}: an older requester's job on one provider claims without asking`, (t) => {
-    t.false(claimed({ isOld: true }).bidsFor('fay/0'))
-  })
-
   test(`${network}: a claim ends when its job leaves, or its requester is silent`, (t) => {
     const leaving = refusal('free', claimed().offerOf('eva/large'), { code: 'superseded', field: LEAVES_QUEUE_FIELD })
     t.true(claimed().hear('eva', leaving).bidsFor('fay/0'))
     t.false(claimed().hear('dan', leaving).bidsFor('fay/0'))
-    t.true(claimed().wait(WAITING_MS).bidsFor('fay/0'))
+    t.true(claimed().wait(CLAIM_MS).bidsFor('fay/0'))
   })
 
   test(`${network}: a claim survives five minutes without its requester, and short jobs still pass it`, (t) => {
-    const gang = { gpus: 4, nodes: 2, claimInMs: 2 * HOUR_MS, withdrawsClaim: true }
+    const gang = { gpus: 4, nodes: 2, claimInMs: 2 * HOUR_MS }
     const silentFor = (ms: number): Machine => new Machine(network).claim('eva/gang', gang).wait(ms)
     const machine = silentFor(MAX_BUSY_MS + 299_000)
     const at = { monoMs: machine.mono, wallMs: machine.wall }
@@ -111,7 +106,7 @@ for (const network of ['private', 'friends'] as const) {
   })
 
   test(`${network}: GPUs that become free while the requester is away are hers when she returns`, (t) => {
-    const machine = claimed({ withdrawsClaim: true })
+    const machine = claimed()
     machine.end('dan/0')
     t.false(machine.wait(240_000).bidsFor('fay/long'))
     t.true(machine.bidsFor('eva/large', { gpus: 4 }))
@@ -143,11 +138,10 @@ for (const network of ['private', 'friends'] as const) {
   })
 }
 
-test('GPUs at other providers count only in a private network, and only if every requester states them', (t) => {
-  const called = (machine: Machine, isOld = false): string[] =>
-    machine.run('fay/0', { gpus: 3 }).run('fay/1').ask('dan/0', { inUse: 5 }).ask('eva/0', { isOld }).end('fay/1')
+test('GPUs at other providers count only in a private network', (t) => {
+  const called = (machine: Machine): string[] =>
+    machine.run('fay/0', { gpus: 3 }).run('fay/1').ask('dan/0', { inUse: 5 }).ask('eva/0').end('fay/1')
   t.deepEqual(called(new Machine('private')), ['eva'])
-  t.deepEqual(called(new Machine('private'), true), ['dan'])
   t.deepEqual(called(new Machine('friends')), ['dan'])
 })
 

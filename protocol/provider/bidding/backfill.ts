@@ -5,10 +5,9 @@
 import { isGpu } from '../../fit/units.ts'
 import { yieldsTo } from './precedence.ts'
 import { MAX_SLOTS_PER_REQUESTER, MAX_WAITING } from '../../limits.ts'
-import { isSameKind, sizeOf } from '../../market/turn.ts'
+import { isSameKind } from '../../market/turn.ts'
 import type { Refusal, Requirements } from '../../messages/messages.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Reservation, Waiting } from '../queue-state.ts'
@@ -34,8 +33,9 @@ export function noteClaim(transition: Transition, claim: Waiting): void {
 /** The claims in force. */
 export function claimsOf(view: QueueView): Waiting[] {
   const { waiting, claims } = queueOf(view)
+  // A requester cannot tell how much of a CPU unit its job needs, so a job without GPUs claims by queueing.
   const implied = waiting.filter(
-    (entry) => isFresh(view, entry) && claimsUnasked(view, entry) && !claims.some((each) => isSameJob(each, entry))
+    (entry) => isFresh(view, entry) && entry.needs.gpus === undefined && !claims.some((each) => isSameJob(each, entry))
   )
   return [...claims.filter((claim) => isClaimFresh(view, claim)), ...implied].filter(
     (claim) => !isAtSlotLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
@@ -45,15 +45,6 @@ export function claimsOf(view: QueueView): Waiting[] {
 function mayClaimAt(view: QueueView, { needs }: Waiting, mono: number): boolean {
   if (mono > view.at.monoMs + HORIZON_DAYS * dayMsOf(view)) return false
   return hoursProblem(settingsOf(view), needs, wallMsOf(view, mono)) === undefined
-}
-
-/** A requester cannot tell how much of a CPU unit its job needs, and older versions send no claims. */
-function claimsUnasked(view: QueueView, entry: Waiting): boolean {
-  const { needs, turn, againMono } = entry
-  if (needs.gpus === undefined) return againMono === undefined || fitsByMono(view, entry) > view.at.monoMs
-  const isLargeSingle = needs.nodes === 1 && sizeOf(needs) > 1
-  const isOlder = turn === undefined && againMono === undefined
-  return isLargeSingle && isOlder && isTrusted(view, entry) && hasRevision(view.options, Revision.current)
 }
 
 function settingsOf({ state }: QueueView): ProviderSettings {
@@ -160,7 +151,7 @@ function isAtSlotLimit(view: QueueView, { requester, needs }: Waiting): boolean 
 
 /** When a job could start here, and which time limit would let it start now. Strangers are told neither. */
 export function outlookOf(view: QueueView, entry: Waiting): Pick<Refusal, 'startsInMs' | 'backfillMs'> {
-  if (!isTrusted(view, entry) || !hasRevision(view.options, Revision.current)) return {}
+  if (!isTrusted(view, entry)) return {}
   const { needs } = entry
   const ahead = claimsAhead(view, entry, claimsOf(view))
   const afterClaimsMono = ahead

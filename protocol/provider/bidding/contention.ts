@@ -5,7 +5,6 @@ import { MAX_BUSY_MS } from '../../limits.ts'
 import { sizeOf } from '../../market/turn.ts'
 import type { Heartbeat, Rival } from '../../messages/messages.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { allocate, takenUnits } from '../allocation.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { Waiting } from '../queue-state.ts'
@@ -27,11 +26,10 @@ const MAX_CONSIDERED = 32
 export function contendersOf(view: QueueView, row: LeaseRow): { queued: Waiting[]; others: Waiting[] } | undefined {
   const { live } = view.state
   const { settings } = live
-  if (settings?.offering !== true || !hasRevision(view.options, Revision.current)) return undefined
+  if (settings?.offering !== true) return undefined
   const { waiting, claims } = queueOf(view)
-  // A job that polls does not wait: it retries a few times, or looks for more workers.
   const queued = [...claims, ...waiting.filter((entry) => !claims.some((claim) => isSameJob(claim, entry)))].filter(
-    (entry) => isFresh(view, entry) && entry.againMono === undefined
+    (entry) => isFresh(view, entry)
   )
   const interested = queued.filter((entry) => couldUse(settings, entry, row))
   if (interested.length === 0) return undefined

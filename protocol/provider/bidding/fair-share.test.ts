@@ -99,9 +99,10 @@ test('when a job leaves, the others are told once, and nobody can remove the job
   t.deepEqual(bench.wait(2_000).sent('refusal'), [])
 })
 
-test('a repeated offer of a job that does not wait is told its place, so that it leaves when it fails', (t) => {
+test('a job that does not wait is not queued, whatever its attempt', (t) => {
   const bench = busy().hear('anna', { ...offerOf('anna', 0), attempt: 2, waits: false })
-  t.like(bench.sent('refusal'), [{ to: 'anna', body: { queue: { jobs: 1 } } }])
+  t.like(bench.sent('refusal'), [{ to: 'anna', body: { code: 'busy', queue: undefined, line: undefined } }])
+  t.deepEqual(bench.state.live.queue?.waiting ?? [], [])
 })
 
 test('an offer by gossip is told its place with the next update, and is not queued unless it waits', (t) => {

@@ -120,7 +120,7 @@ function latestOffers(view: QueueView, { needs }: Waiting, rivals: readonly Wait
   if (view.state.live.isPrivate !== true) return latest
   for (const entry of [...rivals, ...queueOf(view).waiting]) {
     if (!isSameKind(entry.needs, needs)) continue
-    // Older requesters do not say what they hold elsewhere, and would always seem to hold the fewest.
+    // A request without a turn does not say what its user holds elsewhere, who would always seem to hold the fewest.
     if (entry.turn === undefined) return new Map()
     if (entry.askedMono > (latest.get(entry.requester)?.askedMono ?? -Infinity)) latest.set(entry.requester, entry)
   }

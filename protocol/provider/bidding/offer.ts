@@ -51,7 +51,6 @@ import { gpuMib } from '../../fit/split.ts'
 import { priceMismatch } from '../../fit/price.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { noteClaim, outlookOf } from './backfill.ts'
 import { isTrusted } from './fair-share.ts'
 import type { Waiting } from '../queue-state.ts'
@@ -105,7 +104,7 @@ function refuseForNow(
   const isQueued = body.waits === true && reason.code === RefusalCode.draining
   if (!isQueued) dequeue(transition, request)
   const entries = entriesOf(transition, request, body)
-  const queued = isQueued && queueRefused(transition, entries[0] as Waiting, MAX_BUSY_MS, 'direct')
+  const queued = isQueued && queueRefused(transition, entries[0] as Waiting, 'direct')
   const counts = countsField(transition, entries)
   transition.send(
     from,
@@ -116,8 +115,6 @@ function refuseForNow(
 /** The offer as a queue entry. A total of GPUs has one for each count that fits, the smallest first. */
 function entriesOf(transition: Transition, request: Attempt, body: JobOffer): Waiting[] {
   if (body.needs.totalGpus === undefined) return [entryOf(transition, request, body)]
-  if (!hasRevision(transition.options, Revision.current))
-    return [entryOf(transition, request, { ...body, needs: { ...body.needs, totalGpus: undefined } })]
   return needsByCount(transition.state.live.settings, body.needs).map((needs) =>
     entryOf(transition, request, { ...body, needs })
   )
@@ -152,7 +149,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   if (units === undefined) {
     if (isIgnoredIfBusy) return
     const busy = busyReason(transition, request)
-    const queued = queueRefused(transition, entry, busy.retryAfterMs ?? 0, via)
+    const queued = queueRefused(transition, entry, via)
     if (via === 'gossip') return
     const isBlockedBySelfTest = select(entry, isPreemptible, { ...settings, testing: [] }) !== undefined
     const price = statedPrice(transition, from, body)
@@ -172,14 +169,11 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   dequeue(transition, request)
   // The job may need more GPUs than are free here, so it is called when that changes.
   const larger = isIgnoredIfBusy ? undefined : entries[largest + 1]
-  const { line, queue } = larger === undefined ? {} : queueRefused(transition, larger, MAX_BUSY_MS, 'direct')
+  const { line, queue } = larger === undefined ? {} : queueRefused(transition, larger, 'direct')
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
   // Speed notes (requesters' signed speed measurements) reveal who has used this provider, so a stranger gets only
   // those about its own program.
-  const sharesAllNotes =
-    !hasRevision(transition.options, Revision.queues) ||
-    isOwnerOrFriend(transition, from) ||
-    transition.reputation.accounts[from] !== undefined
+  const sharesAllNotes = isOwnerOrFriend(transition, from) || transition.reputation.accounts[from] !== undefined
   const speeds = sharesAllNotes ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(transition, from)
   const missingImageBytes = imageBytes(settings, body.needs)
@@ -232,8 +226,7 @@ function gpusLeftField(
   request: Attempt,
   units: readonly UnitOffer[]
 ): Pick<Bid, 'gpusLeft'> {
-  if (!units.some(isGpu) || !isTrusted(transition, request) || !hasRevision(transition.options, Revision.current))
-    return {}
+  if (!units.some(isGpu) || !isTrusted(transition, request)) return {}
   const taken = new Set([...takenUnits(transition, queueOf(transition).reservations), ...units].map(({ unit }) => unit))
   return { gpusLeft: settings.units.filter((each) => isGpu(each) && !taken.has(each.unit)).length }
 }
@@ -360,10 +353,7 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
   )
 }
 
-/**
- * Refuses instead of offering more GPUs, since requesters reject such a bid. Uses the code `gpuCount`, which older
- * requesters know and print the text of.
- */
+/** Refuses instead of offering more GPUs, since requesters reject such a bid. */
 function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
   if (settings.together === undefined && settings.withoutNccl === undefined) return undefined
   const limit = ncclLimit(settings, needs, selectUnits(needs, usableUnits(settings, needs)))

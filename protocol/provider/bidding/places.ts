@@ -7,7 +7,6 @@ import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { countWaiting, queueOf, updateQueue, isClaimFresh, isFresh, isSameJob, type QueueView } from '../waiting.ts'
 import { inServingOrder, isTrusted } from './fair-share.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { outlookOf } from './backfill.ts'
 import { isSameKind } from '../../market/turn.ts'
 import { countsField, needsByCount } from './total.ts'
@@ -63,21 +62,17 @@ export function reportQueuePosition(
   entry: Waiting,
   via: 'gossip' | 'direct'
 ): Pick<Refusal, 'queue'> {
-  if (!hasRevision(transition.options, Revision.current)) return {}
   // A stranger has no place. It learns the queue's length with each direct offer, and gets no updates.
   if (!isTrusted(transition, entry))
     return via === 'gossip'
       ? {}
       : { queue: { jobs: queuedJobs(transition).filter(({ needs }) => isSameKind(needs, entry.needs)).length } }
   const queue = via === 'direct' ? queuePositionsOf(transition).get(entry) : undefined
-  const field = queue === undefined ? {} : { queue }
-  // A polling requester (`againMono` is its next poll) gets no updates, because one would postpone that poll.
-  if (entry.againMono !== undefined) return field
   const told = queue ?? entry.told ?? NOT_REPORTED
   updateQueue(transition, {
     waiting: queueOf(transition).waiting.map((each) => (each === entry ? { ...each, told } : each))
   })
-  return field
+  return queue === undefined ? {} : { queue }
 }
 
 /** Schedules an update if this transition may have changed a position. */
@@ -90,7 +85,7 @@ export function watchQueuePositions(transition: Transition, previous: ProviderLi
   transition.setTimer(QUEUE_POSITIONS_TIMER, UPDATE_MS)
 }
 
-/** Resends the Refusal to requesters whose position has changed. Older versions ignore it. */
+/** Resends the Refusal to requesters whose position has changed. */
 export function sendQueuePositions(transition: Transition): void {
   const { waiting } = queueOf(transition)
   const positions = [...queuePositionsOf(transition)]

@@ -15,13 +15,6 @@ import type { Transition } from '../transition.ts'
 import { requestProblem, statedPrice } from './offer.ts'
 import { mostNodes } from '../../messages/roster.ts'
 
-const NEEDS_UPDATE = {
-  code: RefusalCode.feature,
-  field: 'provider',
-  asked: 'a running one',
-  have: 'a pool, which only newer versions of Swarm can start: run `swarm update`'
-}
-
 /** Undefined if this node is not a pool. */
 export function poolViewOf(state: ProviderState, monoMs: number): PoolView | undefined {
   return poolTransitionOf(state, monoMs)?.view
@@ -29,9 +22,7 @@ export function poolViewOf(state: ProviderState, monoMs: number): PoolView | und
 
 export function onPoolOffer(transition: Transition, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
   const { from, body } = message
-  // Requesters up to 0.3.0, which send no `isolation`, would treat a PoolStatus as invalid data.
-  const problem =
-    requestProblem(transition, from, body) ?? (body.needs.isolation === undefined ? NEEDS_UPDATE : undefined)
+  const problem = requestProblem(transition, from, body)
   if (problem === undefined) {
     const price = statedPrice(transition, from, body)
     return runPoolStep(transition, (pool) =>

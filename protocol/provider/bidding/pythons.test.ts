@@ -20,7 +20,7 @@ function answer(needs: Partial<JobOffer['needs']>): Bench {
   return new Bench(undefined, settings).hear(REQUESTER, { type: 'jobOffer', ...about, needs: { ...NEEDS, ...needs } })
 }
 
-test('a bid names the Python that the job gets, which is all that a requester of 0.3.0 reads', (t) => {
+test('a bid names the Python that the job gets', (t) => {
   t.is(answer({ python: '3.12' }).sent('bid')[0]?.body.versions.python, '3.12')
   t.like(answer({}).sent('bid')[0]?.body.versions, { python: '3.11', pythons: ['3.12', '3.13'] })
   t.like(answer({ python: '3.14' }).sent('refusal')[0]?.body, { field: 'python', have: '3.11, 3.12, 3.13' })

@@ -22,33 +22,15 @@ import type { Reservation, Introducer, Waiting } from '../queue-state.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
 import { settleShare, withRun } from '../strangers-share.ts'
 import { timerKey, type Transition } from '../transition.ts'
-import {
-  countWaiting,
-  dequeue,
-  enqueue,
-  recordNextPoll,
-  pruneQueue,
-  isSameJob,
-  queueOf,
-  updateQueue,
-  dropClaims
-} from '../waiting.ts'
+import { countWaiting, dequeue, enqueue, pruneQueue, isSameJob, queueOf, updateQueue, dropClaims } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
 import { reportQueuePosition } from './places.ts'
 import { trustTierOf } from './fair-share.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue, hasPriority } from './waiting-order.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { isSameKind, sizeOf } from '../../market/turn.ts'
 import { memberNeeds } from '../../fit/total.ts'
 import { needsByCount } from './total.ts'
 
-/**
- * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
- * time per queued peer: often enough to get their share of freed units, without flooding the network with offers.
- */
-const POLL_PER_PEER_MS = 1_500
-/** How late a polling requester may be. */
-const POLL_TOLERANCE_MS = 500
 /**
  * With this many requesters queued, a provider ignores strangers' gossip. Otherwise each new job would be in
  * all lotteries, and parked jobs would hardly ever win one.
@@ -75,16 +57,10 @@ function nextToServe(transition: Transition, settings: ProviderSettings): NextIn
   if (isFull(settings, taken)) return undefined
   const isHeldBack = backfillRule(transition)
   const startable = waiting.filter((entry) => {
-    const units = canBeServed(transition, entry) ? allocate(settings, entry.needs, taken) : undefined
+    const units = allocate(settings, entry.needs, taken)
     return units !== undefined && !isHeldBack(entry, units)
   })
   return nextInQueue(transition, startable)
-}
-
-/** Whether a requester can be notified, or will poll (at `againMono`) before a reservation would expire. */
-function canBeServed({ at }: Transition, { againMono }: Waiting): boolean {
-  if (againMono === undefined) return true
-  return againMono <= at.monoMs + RESERVATION_MS - POLL_TOLERANCE_MS && againMono > at.monoMs - POLL_TOLERANCE_MS
 }
 
 /** A job that asks for a total of GPUs gets all that are free, since the next jobs would otherwise take the rest. */
@@ -104,10 +80,10 @@ function reserve(
   settings: ProviderSettings,
   { entry, isShare, introduced }: NextInQueue
 ): void {
-  const { requester, job, attempt, againMono } = entry
+  const { requester, job, attempt } = entry
   const needs = largestStartable(transition, settings, entry)
   const { reservations, waiting, draw } = queueOf(transition)
-  // Redraw the lottery only if its winner is served, so that a polling requester keeps its position.
+  // Redraw the lottery only if its winner is served, so that a job that cannot start yet keeps its position.
   const isFirst = nextInQueue(transition, waiting)?.entry === entry
   const units = (allocate(settings, needs, takenUnits(transition, reservations)) ?? []).map(({ unit }) => unit)
   const untilMono = transition.at.monoMs + RESERVATION_MS
@@ -127,7 +103,7 @@ function reserve(
     reservations: [...reservations, reservation],
     draw: isFirst ? String(transition.at.rng.uint32()) : draw
   })
-  if (againMono === undefined) transition.send(requester, { type: 'free', job, attempt })
+  transition.send(requester, { type: 'free', job, attempt })
   transition.setTimer(timerKey('call', leaseKey(job, attempt)), RESERVATION_MS)
   transition.effects.push({ type: 'emit', event: { event: 'waiting:called', job, attempt, peer: requester, units } })
 }
@@ -150,8 +126,7 @@ export function onFreeRefused(transition: Transition, { from, body }: MessageOf<
 
 /** Whether a busy provider queues a job that it hears of by gossip. */
 export function queuesGossip(transition: Transition, requester: PeerId, { job, needs, waits }: JobOffer): boolean {
-  if (!hasRevision(transition.options, Revision.current)) return true
-  // Its requester would never learn of the entry, and so would never leave. If it polls, it also asks directly.
+  // Its requester would never learn of the entry, and so would never leave.
   if (waits !== true) return false
   const { waiting } = queueOf(transition)
   const requesters = new Set<PeerId>()
@@ -164,24 +139,13 @@ export function queuesGossip(transition: Transition, requester: PeerId, { job, n
 }
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. `line` is the queue length. */
-export function queueRefused(
-  transition: Transition,
-  entry: Waiting,
-  retryAfterMs: number,
-  via: 'gossip' | 'direct'
-): Partial<Refusal> {
+export function queueRefused(transition: Transition, entry: Waiting, via: 'gossip' | 'direct'): Partial<Refusal> {
   const { requester } = entry
   const isNew = !queueOf(transition).waiting.some((each) => each.requester === requester)
   if (!enqueue(transition, entry)) return {}
   if (isNew && trustTierOf(transition.state.live, transition.options.self, requester) === 'member')
     transition.effects.push({ type: 'emit', event: { event: 'waiting:member', peer: requester } })
-  const line = countWaiting(transition)
-  const position = reportQueuePosition(transition, entry, via)
-  if (entry.againMono === undefined) return { line, ...position }
-  const isNext = nextInQueue(transition, queueOf(transition).waiting)?.entry === entry
-  const afterMs = isNext ? Math.min(retryAfterMs, POLL_PER_PEER_MS * line) : retryAfterMs
-  recordNextPoll(transition, entry, afterMs)
-  return { retryAfterMs: afterMs, ...position }
+  return { line: countWaiting(transition), ...reportQueuePosition(transition, entry, via) }
 }
 
 /**

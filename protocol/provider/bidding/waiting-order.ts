@@ -2,7 +2,6 @@
  * The order of a provider's queue (README, section 5.1): the owner, friends and the members of a private network, then
  * peers with an allowance (priority usage earned in the reputation ledger), then strangers.
  */
-import { RESERVATION_MS } from '../../limits.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
 import { allowanceOf } from '../../reputation/ledger.ts'
 import { expectedRunMs, speedOfUnits } from '../../reputation/worth.ts'
@@ -117,12 +116,9 @@ function byAge(waiting: readonly Waiting[]): Waiting[] {
 
 /**
  * The lottery among strangers. It draws an IP network and then a peer in it, so that Sybil identities in one network
- * count once. A requester with an older version wins if it is about to poll, because it cannot be served at any other
- * time.
+ * count once.
  */
 function drawStranger(transition: Transition, strangers: readonly Waiting[]): Waiting {
-  const aboutToPoll = strangers.find(({ againMono = Infinity }) => againMono <= transition.at.monoMs + RESERVATION_MS)
-  if (aboutToPoll !== undefined) return aboutToPoll
   const { draw }: WaitQueue = queueOf(transition)
   const highestHash = <T>(all: readonly T[], name: (one: T) => string): T =>
     all.reduce((best, one) =>

@@ -3,6 +3,7 @@
  * In a Commit, `driver` is the lead, `head` runs Ray's head node, and `delegates` may sign renewals for the requester.
  * A gang is the lead's state for an attempt.
  */
+import { briefReason } from '../../messages/make.ts'
 import { type Commit, EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { revisionOf, survivesLosses, addedMembers } from '../../messages/roster.ts'
 import { isLive, isRunning } from '../lease-phases.ts'
@@ -110,8 +111,8 @@ function actAsLead(transition: Transition, row: LeaseRow, { amendment }: Commit)
   if (gang === undefined) return
   if (exited !== undefined) recordExit(transition, gang, transition.options.self, exited)
   for (const peer of transition.member(lease).lost.filter((each) => !isLost(gang, each))) {
-    const { cause = EndCause.providerLost, detail = '' } = amendment?.lost.find((loss) => loss.peer === peer) ?? {}
-    transition.record({ type: 'provider/gangMemberLost', lease, epoch, peer, cause, detail })
+    const loss = amendment?.lost.find((loss) => loss.peer === peer) ?? { cause: EndCause.providerLost, detail: '' }
+    transition.record({ type: 'provider/gangMemberLost', lease, epoch, peer, cause: loss.cause, ...briefReason(loss) })
   }
   repeatMemberList(transition, lease)
 }

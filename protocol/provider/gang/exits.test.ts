@@ -211,12 +211,12 @@ test('the lead does not wait for the rank of a silent member to save', (t) => {
 })
 
 test('a killed process is a loss only in a split, where it explains an earlier failure of another member', (t) => {
-  const finish = (fields: object, cause: 'failed' | 'out-of-memory', detail = 'it hung') => {
+  const finish = (fields: object, cause: 'failed' | 'out-of-memory') => {
     const net = new Net(3)
     net.form([a, b, c], {}, { ...perNode, ...fields })
     net.wait(5500)
     programExits(net, a, 1)
-    const outcome = { ...exited(137), cause, signal: 'SIGKILL', detail }
+    const outcome = { ...exited(137), cause, signal: 'SIGKILL', detail: 'it hung' }
     net.report(c, { type: 'programExited', ...net.node(c).about(), outcome })
     net.wait(1100)
     return net.last('finish', b).outcome
@@ -225,7 +225,6 @@ test('a killed process is a loss only in a split, where it explains an earlier f
   t.like(finish({ split }, 'failed'), { cause: 'runtime-failed', peer: c, detail: 'it hung' })
   t.like(finish({}, 'failed'), { cause: 'failed', peer: a })
   t.is(finish({ split }, 'out-of-memory').cause, 'failed', 'a restart would run out of memory again')
-  t.is(finish({ split }, 'failed', 'its log grew beyond 1 MiB').cause, 'failed', 'the provider is not at fault')
 })
 
 test('a process of a split that is killed during an inspection does not end it', (t) => {

@@ -12,8 +12,7 @@ import {
   type MessageOf,
   type Outcome,
   type PeerId,
-  type Reason,
-  ReasonCode
+  type Reason
 } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isRunning } from '../lease-phases.ts'
@@ -26,7 +25,6 @@ import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { noteSync, syncOf } from '../lease/sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
-import { reasonCodeOf } from '../../older-texts.ts'
 
 /**
  * Called at a member other than the lead when its process exits. The exit is journalled, and then resent to the lead
@@ -98,10 +96,7 @@ export function settleExits(transition: Transition, lease: string): void {
 function lossFromKilledProcess(gang: Gang): Outcome | undefined {
   // While a failed sandbox is kept for debugging, killing a process must not end that session.
   if (gang.commit.split === undefined || gang.held !== undefined) return undefined
-  const killed = exitsOf(gang).find(
-    ({ outcome }) =>
-      outcome.cause === EndCause.failed && outcome.signal === 'SIGKILL' && reasonCodeOf(outcome) !== ReasonCode.logLimit
-  )
+  const killed = exitsOf(gang).find(({ outcome }) => outcome.cause === EndCause.failed && outcome.signal === 'SIGKILL')
   return killed && outcomeOf(EndCause.runtimeFailed, killed.outcome, killed.peer, killed.outcome.lastLines)
 }
 

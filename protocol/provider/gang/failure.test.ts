@@ -1,4 +1,6 @@
 import test from 'ava'
+import { maxBytesOf, sealedBytesOf } from '../../messages/codec.ts'
+import type { Diagnosis } from '../../messages/messages.ts'
 import { Bench, running } from '../_bench.ts'
 import { commitOf, JOB, peers, REQUESTER, TERMS } from '../_fixtures.ts'
 import { Net, programExits } from '../_net.ts'
@@ -349,3 +351,27 @@ test('the reason code of a failure reaches the outcome from any member, even if 
         for (const member of [a, b, c]) t.like(net.last('leaseEnd', member), { reasonCode })
       }
 })
+
+for (const [who, peer] of Object.entries({ 'the lead': b, 'another member': c })) {
+  const failWith = (diagnosis: Diagnosis): Net => {
+    const net = new Net(3)
+    net.withhold = (effect) => effect.type === 'startWork'
+    net.form()
+    const why = { cause: 'environment-failed', detail: '模'.repeat(2000), reasonCode: 'strict', diagnosis } as const
+    net.report(peer, { type: 'workFailed', ...net.node(peer).about(), ...why, lastLines: [] })
+    return net
+  }
+
+  test(`the diagnosis of ${who} is in its lease's end and in the outcome`, (t) => {
+    const diagnosis = { differences: ['no numpy', 'torch 2.1 instead of 2.2'], isTorchBuild: true }
+    const net = failWith(diagnosis)
+    t.deepEqual(net.last('leaseEnd', peer).diagnosis, diagnosis)
+    t.deepEqual(net.last('finish', b).outcome.diagnosis, diagnosis)
+  })
+
+  test(`a long diagnosis of ${who} leaves room for a receipt in its lease's end`, (t) => {
+    const end = failWith({ differences: Array.from({ length: 5000 }, () => '模'.repeat(30)) }).last('leaseEnd', peer)
+    t.is(end.diagnosis?.differences?.[0], '模'.repeat(30))
+    t.true(sealedBytesOf(end) < maxBytesOf('leaseEnd') - maxBytesOf('usageReceipt'))
+  })
+}

@@ -49,14 +49,12 @@ test('reports before the start, after the end or with another epoch are not sent
   t.is(other.count('progress'), 0)
 })
 
-test('scalars go only to a requester that reads them, and their summary is in the Result', (t) => {
+test('scalars go to the requester, and their summary is in the Result', (t) => {
   const curves = [{ run: '', tag: 'loss', steps: [1], values: [0.5] }]
-  for (const readsScalars of [true, false]) {
-    const net = new Net(1)
-    net.form([a], {}, readsScalars ? { readsScalars } : {})
-    net.report(a, { type: 'scalarsLogged', curves, summary: curves, ...net.node(a).about() })
-    programExits(net, a)
-    t.deepEqual([net.count('scalars'), net.count('progress')], [Number(readsScalars), 0])
-    t.deepEqual(net.last('result', a)?.scalars, readsScalars ? { number: 1, curves } : undefined)
-  }
+  const net = new Net(1)
+  net.form([a])
+  net.report(a, { type: 'scalarsLogged', curves, summary: curves, ...net.node(a).about() })
+  programExits(net, a)
+  t.deepEqual([net.count('scalars'), net.count('progress')], [1, 0])
+  t.deepEqual(net.last('result', a)?.scalars, { number: 1, curves })
 })

@@ -326,7 +326,7 @@ export function mayResume(commit: Commit | undefined, cause: EndCause | undefine
   return (commit?.minNodes ?? 0) > 0 && cause !== undefined && GRACEFUL_CAUSES.has(cause) && !isOver
 }
 
-/** The grace period after an end with this cause. Jobs from older versions specify none, and get the default. */
+/** The grace period after an end with this cause. A job that specifies none gets the default. */
 export function graceMs(commit: Commit | undefined, cause: EndCause | undefined): number {
   return cause !== undefined && GRACEFUL_CAUSES.has(cause)
     ? Math.min(commit?.terms.graceMs || GRACE_MS, MAX_GRACE_MS)

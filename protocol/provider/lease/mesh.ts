@@ -32,9 +32,7 @@ export function onPrepared(transition: Transition, row: LeaseRow, report: Report
   const { lease } = row
   if (transition.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
   const { publicKey, endpoints } = report
-  // Requesters up to version 0.3.0 send no `isolation`, and expect a mesh that also carries UDP.
-  const hints = pathHints(row.needs.isolation === undefined ? { ...report, streams: 0 } : report)
-  transition.updateMember(lease, { prepared: { publicKey, endpoints, ...hints } })
+  transition.updateMember(lease, { prepared: { publicKey, endpoints, ...pathHints(report) } })
   transition.span(row, 'sandbox', row.heldMono)
 }
 

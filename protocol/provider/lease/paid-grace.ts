@@ -18,9 +18,9 @@ export function unpaidLeftMs(transition: Transition, row: LeaseRow): number {
   return Math.max(0, Math.floor(KILL_UNPAID_MS + coveredMs))
 }
 
-/** Starts a paid grace period, if both the requester and the provider have agreed to one. */
+/** Starts a paid grace period, if the lease is paid and the job has asked for a grace period. */
 export function beginPaidGrace(transition: Transition, row: LeaseRow, graceMs: number): void {
-  if (graceMs === 0 || row.commit?.terms.paysGrace !== true || !sellsGrace(row.grant)) return
+  if (graceMs === 0 || !row.commit?.terms.graceMs || !sellsGrace(row.grant)) return
   transition.updateMember(row.lease, { graceEndMono: transition.at.monoMs + graceMs })
   askGraceRenewal(transition, row)
 }

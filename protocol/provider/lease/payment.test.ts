@@ -3,10 +3,9 @@ import { bookRecords } from '../../booked.ts'
 import type { Award } from '../../messages/messages.ts'
 import { emptyLedger } from '../../reputation/ledger.ts'
 import { Bench } from '../_bench.ts'
-import { awardOf, bob, commitOf, JOB, named, NEEDS, REQUESTER, signedBy, SETTINGS } from '../_fixtures.ts'
+import { awardOf, bob, commitOf, JOB, named, NEEDS, REQUESTER, signedBy } from '../_fixtures.ts'
 import { incomingChannels, isDepositNeeded } from '../channels.ts'
 import { CHANNEL, PAID_AWARD, PaidBench, PAYEE, PAYMENT, voucherOf } from './_paid.ts'
-import { Feature } from '../../fit/features.ts'
 
 const BY_STATEMENT: Partial<Award> = { needs: { ...NEEDS, pays: { currency: 'USD' } }, payment: { currency: 'USD' } }
 
@@ -88,19 +87,17 @@ for (const [way, award] of Object.entries({ channel: PAID_AWARD, statement: BY_S
     const start = (): PaidBench => new PaidBench({ allow: [REQUESTER] }).lease('t-1', terms, award).read()
     const bench = start().wait(44_999)
     t.true(bench.sent('renewAsk').length > 5)
-    t.like(bench.wait(1).did('stopWork'), [{ pack: true, graceMs: 12_000, withinMs: 12_000 }])
+    t.like(bench.wait(1).did('stopWork'), [{ pack: true, withinMs: 12_000 }])
     t.is(bench.gang()?.outcome?.cause, 'unpaid')
     t.like(bench.stopped().row()?.end?.receipt?.body, { cause: 'unpaid', amountMicro: 45_000 })
-    t.like(start().wait(10_000).release().did('stopWork'), [{ graceMs: 47_000, withinMs: 47_000 }])
+    t.like(start().wait(10_000).release().did('stopWork'), [{ withinMs: 47_000 }])
   })
 
-test('a grace period is renewed only if the requester has offered that, and not while the output is packed', (t) => {
-  const versions = { ...SETTINGS.versions, features: [Feature.paidGrace] }
-  const stop = (paysGrace: boolean): PaidBench =>
-    new PaidBench({ versions }).lease('t-1', { graceMs: 120_000, paysGrace }).read().wait(10_000).release()
-  t.like(stop(false).did('stopWork'), [{ graceMs: 47_000 }])
-  t.deepEqual(stop(false).wait(40_000).sent('renewAsk'), [])
-  const bench = stop(true)
+test('a grace period is renewed only if the requester has asked for one, and not while the output is packed', (t) => {
+  const stop = (graceMs: number): PaidBench => new PaidBench().lease('t-1', { graceMs }).read().wait(10_000).release()
+  t.like(stop(0).did('stopWork'), [{ graceMs: 30_000 }])
+  t.deepEqual(stop(0).wait(40_000).sent('renewAsk'), [])
+  const bench = stop(120_000)
   t.like(bench.did('stopWork'), [{ graceMs: 120_000, withinMs: 47_000 }])
   t.deepEqual(bench.renew(10_000).did('stopWork'), [], 'a renewal without a voucher buys no time')
   t.like(bench.renew(10_000, voucherOf(10_000)).did('stopWork'), [{ withinMs: 57_000 }])

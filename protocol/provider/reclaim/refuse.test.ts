@@ -40,7 +40,7 @@ for (const [title, prepare] of STATES)
   })
 
 function claiming(): Bench {
-  const turn = { queuedAt: 0, sinceAt: 0, inUse: 0, claimInMs: 0, withdrawsClaim: true }
+  const turn = { queuedAt: 0, sinceAt: 0, inUse: 0, claimInMs: 0 }
   const fields = { attempt: 1, name: '', needs: NEEDS, addrs: [], oneIn: 0, waits: true, turn }
   return queued().hear('dan', { type: 'jobOffer', ...fields, ...named('first', 'dan') })
 }

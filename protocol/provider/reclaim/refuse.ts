@@ -1,7 +1,6 @@
 /** The owner refuses a queued job or its user. The job stays in other providers' queues (README, section 6.5). */
 import type { JobId } from '../../messages/messages.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { isTrusted } from '../bidding/fair-share.ts'
 import { refusedJobProblem, requesterProblem } from '../bidding/offer.ts'
 import type { Attempt } from '../queue-state.ts'
@@ -26,7 +25,7 @@ export function refuseJob(transition: Transition, job: JobId): void {
 /** Removes the queued jobs that the owner no longer admits, and tells their requesters. */
 export function dropRefused(transition: Transition): void {
   const { live } = transition.state
-  if (live.queue === undefined || !hasRevision(transition.options, Revision.current)) return
+  if (live.queue === undefined) return
   // A requester that is no longer a friend or member may still queue, but not keep units free.
   dropClaims(transition, (claim) => !isTrusted(transition, claim))
   const refused = new Set<JobId>()

@@ -3,7 +3,7 @@ import type { JobSpec } from '../../job-spec.ts'
 import type { LeaseGrant, UsageReceipt } from '../../messages/messages.ts'
 import type { Payment } from '../../messages/payment.ts'
 import type { Channel, ChannelFunds } from '../../payment/channel.ts'
-import { leadOf, leaseEnd, peersOf } from '../_messages.ts'
+import { leadOf, leaseEnd, peersOf, unitTimeOf } from '../_messages.ts'
 import { bidOf, JOB, Script, specOf, submitOf } from '../_script.ts'
 import { spending } from './accounts.ts'
 
@@ -95,7 +95,8 @@ export class Payer extends Script {
   }
 
   receipt(unitMs: number, over: Partial<UsageReceipt> = {}, peer = leadOf(this)): this {
-    const usage = { unitMs, signedUnitMs: unitMs, amountMicro: unitMs, ...this.price, ...over }
+    const timed = unitMs > 0 && { unitTime: unitTimeOf(this, peer, 1) }
+    const usage = { unitMs, signedUnitMs: unitMs, amountMicro: unitMs, ...timed, ...this.price, ...over }
     return this.receive(peer, leaseEnd(this, peer, {}, usage))
   }
 

@@ -54,7 +54,7 @@ test('a lease whose provider has vanished does not count in every later month', 
   t.deepEqual(byMonth(payer, '2027-02'), { '2026-12': 60_000 })
 })
 
-test('a lease that 0.5.0 has booked in two months is joined in the month of its end', (t) => {
+test('a stored lease that is booked in two months is joined in the month of its end', (t) => {
   const payer = lateInDecember().work(160)
   const accounts = { spent: { '2026-12/USD': 100_000, '2027-01/USD': 60_000 }, channels: {} }
   payer.state = { ...payer.state, accounts }

@@ -107,8 +107,8 @@ export function bookedMonth({ accounts }: AccountingState, lease: PaidLease): st
 }
 
 /**
- * Moves a lease's amount from one month to another. Release 0.5.0 booked each renewal in its own month, so `from` may
- * hold only a part of the lease.
+ * Moves a lease's amount from one month to another. It moves no more than `from` holds, so no month
+ * becomes negative.
  */
 export function withLeaseMoved(
   spent: Accounts['spent'],

@@ -1,14 +1,12 @@
 import test from 'ava'
-import { Feature } from '../../fit/features.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
-import { bidOf, specOf, versions } from '../_script.ts'
+import { bidOf, specOf } from '../_script.ts'
 import type { Job } from '../job.ts'
 import { CHANNEL, Payer, PRICE, STATEMENT } from './_paying.ts'
 import { advanceFor, remainingCostMicro } from './max-cost.ts'
 
-const FREE = bidOf({ versions: { ...versions, features: [Feature.advance, Feature.paidGrace] } })
+const FREE = bidOf()
 const PAID = { ...FREE, priceMicroPerGpuHour: PRICE, payment: STATEMENT }
-const OLDER = { ...PAID, versions }
 
 test('an advance is what --max-cost affords within the term, if every paid member takes one', (t) => {
   for (const [maxCostMicro, members, minNodes, seconds] of [
@@ -17,7 +15,6 @@ test('an advance is what --max-cost affords within the term, if every paid membe
     [600_000, [PAID], 1, 300],
     [1e9, [PAID], 0, 3660],
     [60_002, [PAID], 0, undefined],
-    [600_000, [PAID, OLDER], 0, undefined],
     [600_000, [FREE], 0, undefined],
     [undefined, [PAID], 0, undefined]
   ] as const) {
@@ -31,12 +28,13 @@ test('--max-cost counts a reserve until the receipt, and a voucher even if the r
   for (const payment of [STATEMENT, CHANNEL]) {
     const payer = new Payer(payment).running(['p1'], specOf({ maxCostMicro: 500_000 })).work(50)
     const [renewedMicro = 0] = payer.spent()
-    t.is(remainingCostMicro(payer.job()), 500_000 - renewedMicro - 60_001)
+    // With a statement, the advance reserves all but a millionth for rounding.
+    t.is(remainingCostMicro(payer.job()), payment === CHANNEL ? 500_000 - renewedMicro - 60_001 : 1)
     t.is(remainingCostMicro(payer.receipt(1000).job()), 500_000 - (payment === CHANNEL ? renewedMicro : 1000))
   }
 })
 
-test('only a long grace period is billed, by paid providers that offer it', (t) => {
-  t.deepEqual([PAID, FREE, OLDER].map(sellsGrace), [true, false, false])
+test('only a long grace period is billed, by paid providers', (t) => {
+  t.deepEqual([PAID, FREE].map(sellsGrace), [true, false])
   t.deepEqual([undefined, 37_000, 60_000, 1e9].map(billedGraceMs), [0, 0, 23_000, 1_163_000])
 })

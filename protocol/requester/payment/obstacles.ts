@@ -3,7 +3,6 @@ import { type Requirements, ReasonCode, type Reason } from '../../messages/messa
 import { CREDITS } from '../../payment/money.ts'
 import type { RefusalExample } from '../../fit/mismatch.ts'
 import { ownValue } from '../../own-value.ts'
-import { mismatchIn } from '../../older-texts.ts'
 
 export const OBSTACLES = Object.freeze({
   currency:
@@ -37,7 +36,7 @@ export function limitUnitOf({
 
 /** Explains a `price` refusal. Undefined if the price was simply too high. */
 export function obstacleIn(refusal: RefusalExample, limitUnit?: string): string | undefined {
-  const { field, have } = mismatchIn(refusal)
+  const { field = '', have = '' } = refusal.mismatch ?? {}
   const currency = /^[A-Z]{3,8}$/.test(have) ? have : 'USD'
   // A job with a limit in credits offers no money, whatever the monthly limit is.
   if (limitUnit === CREDITS && field === 'currency')

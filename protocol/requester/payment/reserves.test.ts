@@ -1,6 +1,5 @@
 import test from 'ava'
-import { Feature } from '../../fit/features.ts'
-import { bidOf, specOf, versions } from '../_script.ts'
+import { bidOf, specOf } from '../_script.ts'
 import { endKey, type Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { CHANNEL, channelTo, Payer, STATEMENT } from './_paying.ts'
@@ -69,7 +68,7 @@ test("one provider's payments and reserves do not count against another", (t) =>
 
 test('a job starts only if the limit covers its declared time, its grace period and its advance', (t) => {
   const { state, wallMs, price } = new Payer(STATEMENT, 200_001)
-  const bid = bidOf({ ...price, versions: { ...versions, features: [Feature.advance, Feature.paidGrace] } })
+  const bid = bidOf(price)
   for (const [spec, jobState, refusal] of [
     [specOf({}, { durationMs: 140_000 }), 'awarding', /^$/],
     [specOf({}, { durationMs: 140_001 }), 'awarding', /^limit .* USD$/],

@@ -5,7 +5,6 @@ import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnownProvider } from '../payment/allowance.ts'
 import type { Transition } from '../transition.ts'
-import { advanceAbsenceMs } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import { OUTAGE_MS } from '../../fit/outage.ts'
@@ -66,6 +65,6 @@ export function plannedAdvance(
   if (maxCostMicro === undefined || bid.payment === undefined) return {}
   const peers = members.map(({ peer }) => peer)
   const bids = members.map((member) => member.bid)
-  const maxUnsignedMs = advanceAbsenceMs(absenceTerms(transition, job, peers), needs.minNodes, bid.absence)
+  const maxUnsignedMs = survivesAbsenceMs(absenceTerms(transition, job, peers), bid.absence)
   return { maxCostMicro, ...advanceFor(job, bids), ...(maxUnsignedMs < needs.termMs && { maxUnsignedMs }) }
 }

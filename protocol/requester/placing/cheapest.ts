@@ -2,7 +2,6 @@
 import { comparePrices } from '../../fit/price.ts'
 import { GOSSIP_GRACE_MS } from '../../limits.ts'
 import { Preference, type RankedBid } from '../../market/ranker.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { isAwaited } from './answers.ts'
@@ -14,7 +13,7 @@ import { payingNeeds } from '../payment/allowance.ts'
  * window, and such jobs should not all queue at the same few providers.
  */
 export function seeksCheapest(transition: Transition, { job, spec }: Job): boolean {
-  if (spec.prefer !== Preference.cheap || !hasRevision(transition.context, Revision.current)) return false
+  if (spec.prefer !== Preference.cheap) return false
   return transition.live(job).waits === undefined
 }
 

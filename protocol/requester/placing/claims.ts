@@ -37,7 +37,7 @@ export function claimUnits(
   }
   // A single provider knows best when it is free.
   const claimInMs = chosen.length === 1 ? 0 : Math.max(...chosen.map(({ startsInMs }) => startsInMs))
-  const turn = { ...offer.turn, claimInMs, withdrawsClaim: true }
+  const turn = { ...offer.turn, claimInMs }
   const peers = chosen.map(({ peer }) => peer)
   for (const { peer, count = 1 } of chosen)
     transition.send(peer, { ...offer, needs: memberNeeds(offer.needs, count, chosen.length), addrs: [], turn })

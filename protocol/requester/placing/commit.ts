@@ -184,7 +184,6 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     ...transition.context.terms,
     ...absenceTerms(transition, job, peers)
   })
-  const paysGrace = Boolean(terms.graceMs) && members.some(({ grant }) => sellsGrace(grant.body))
   return {
     type: 'commit',
     job: job.job,
@@ -196,13 +195,10 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
     terms: {
       ...terms,
-      ...(paysGrace && { paysGrace }),
       ...advanceFor(job, bodies),
-      ...outageTerms(job, members.length),
-      ...(minNodes > 0 && { packsBackups: true })
+      ...outageTerms(job, members.length)
     },
     command: job.spec.command,
-    readsScalars: true,
     archive: job.spec.archive,
     trace: job.trace,
     requirements: job.spec.requirements,
@@ -285,7 +281,8 @@ export function gangFrom(
       units: grant.body.units.map((unit) => unit.unit),
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
       ...paymentOf(transition, grant),
-      ...(commit.terms.paysGrace && sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
+      ...(Boolean(commit.terms.graceMs) &&
+        sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
       ...(advanceMs !== undefined && replaces === undefined && takesAdvance(grant.body) && { advanceMs }),
       speed: speedOfUnits(grant.body.units, needs),
       ...introducerOf(grant, introducing)

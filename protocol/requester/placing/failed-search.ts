@@ -2,7 +2,6 @@
  * Takes the steps of `no-gang.ts` after a search whose bids form no gang. A split is a job whose model is divided by
  * layers across several providers.
  */
-import { needsOtherRay } from '../../fit/features.ts'
 import { ALTERNATIVE_AFTER_MS, RESTART_SEARCH_MS, MAX_BUSY_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
@@ -70,7 +69,7 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
       busy.length > 0 &&
       busy.every(([, { closure }]) => closure !== undefined) &&
       (funnel.refused[RefusalCode.versions] ?? funnel.refused[RefusalCode.feature]) !== undefined,
-    mayRelax: !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
+    mayRelax: !hasBidAboveCeiling(transition, job)
   })
   const open = busy.filter(([, { closure }]) => closure === undefined)
   const mayPark = hasTime && funnel.pools === undefined && hasEnoughQueues(transition, job, open.length, bids.length)
@@ -136,15 +135,6 @@ function expectsProvider(transition: Transition, job: Job, bids: ReceivedBid[]):
 
 function hasBidAboveCeiling(transition: Transition, job: Job): boolean {
   return Object.values(transition.live(job.job).bids).some(({ bid }) => ceilingMismatch(job, bid) !== undefined)
-}
-
-/**
- * Whether to keep the job's requirement for its own Ray version and wait for a silent provider. Dropping it gains
- * nothing, because no older provider has refused the job for lacking that feature.
- */
-function awaitsOtherRay(transition: Transition, job: Job, { refused }: Funnel): boolean {
-  const shouldWait = waitLeftMs(transition, job) > 0 && silentPeers(transition, job).length > 0
-  return shouldWait && needsOtherRay(job.spec.needs) && refused[RefusalCode.feature] === undefined
 }
 
 /**

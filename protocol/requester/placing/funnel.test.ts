@@ -38,7 +38,7 @@ test('providers that answer by gossip before the lookup is done count as seen an
   t.like(funnel, { seen: 1, matched: 1, asked: 0, answered: 1, bids: 1 })
 })
 
-test('a provider of an older version that bids without its driver is named in the funnel', (t) => {
+test('a provider that bids without its driver is named in the funnel', (t) => {
   const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, minDriver: '580' }
   const script = new Script().input(submitOf(specOf({}, { nodes: 1, gpus })))
   script.receive('p1', gpuBid('572.83')).receive('p2', gpuBid()).pass(5_000)

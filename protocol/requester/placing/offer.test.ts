@@ -2,7 +2,6 @@ import test from 'ava'
 import { RefusalCode } from '../../messages/messages.ts'
 import { refusal } from '../_messages.ts'
 import { bidOf, JOB, Script, specOf, submitOf, versions } from '../_script.ts'
-import { Revision } from '../../revision.ts'
 
 test('a submitted job is offered by gossip and directly to the candidates of the lookup', (t) => {
   const script = new Script().input(submitOf())
@@ -67,8 +66,8 @@ test('all are asked if no group of equal versions is large enough, and if the ti
   t.is(hasty.pass(1).job().outcome?.cause, 'no-provider')
 })
 
-test('an offer fits into 1 KiB with any addresses and name', (t) => {
-  const script = new Script({ revision: Revision.polling })
+test('an offer fits into 1 KiB with any addresses, and does not name the job', (t) => {
+  const script = new Script()
   const addrs = Array.from({ length: 9 }, (_, at) => `/ip4/10.0.0.${at}/tcp/4001/p2p/${'1'.repeat(52)}`)
   script.state = script.stateMachine.apply(script.state, {
     type: 'requester/viewChanged',
@@ -78,19 +77,7 @@ test('an offer fits into 1 KiB with any addresses and name', (t) => {
   script.input(submitOf(specOf({ name: 'n'.repeat(500) })))
   const offer = script.effects.find((effect) => effect.type === 'publish')?.body
   t.true(JSON.stringify(offer).length < 1_000)
-  t.true(offer?.type === 'jobOffer' && offer.addrs.length === 4 && offer.name.length === 64)
-})
-
-test('of a name in another script, an offer contains as many whole letters as fit into 64 bytes', (t) => {
-  for (const [name, short] of [
-    ['模'.repeat(32), '模'.repeat(21)],
-    ['модель'.repeat(5), 'модель'.repeat(5)]
-  ] as const) {
-    const offer = new Script({ revision: Revision.polling })
-      .input(submitOf(specOf({ name })))
-      .effects.find((effect) => effect.type === 'publish')?.body
-    t.is(offer?.type === 'jobOffer' ? offer.name : undefined, short)
-  }
+  t.true(offer?.type === 'jobOffer' && offer.addrs.length === 4 && offer.name === '')
 })
 
 test('a job that is submitted twice exists once', (t) => {

@@ -4,7 +4,6 @@
  */
 import { MAX_BUSY_MS, MAX_DIRECT_OFFERS, MAX_QUEUES, WAITING_MS, ENOUGH_BIDS } from '../../limits.ts'
 import type { PeerId, Refusal } from '../../messages/messages.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { debtorsFor } from '../introductions.ts'
 import { type Job, queuedAt } from '../job.ts'
 import { payingNeeds } from '../payment/allowance.ts'
@@ -81,7 +80,7 @@ export function hasEnoughQueues(transition: Transition, job: Job, queues: number
 
 /** Notes that the job has to queue, and parks it at `busy` if a search each minute would be too costly. */
 export function noteQueued(transition: Transition, job: Job, busy: BusyProviders): void {
-  if (!hasRevision(transition.context, Revision.current) || transition.audience(job) !== undefined) return
+  if (transition.audience(job) !== undefined) return
   const { bids, parked } = transition.live(job.job)
   const nodes = nodesToSeek(job.spec.needs)
   const bidders = Object.keys(bids)

@@ -26,7 +26,7 @@ type Pool = PoolStatus & { peer: PeerId }
 export function isUnfitPool(transition: Transition, job: Job, pool: PeerId): boolean {
   const { pools, refused, bids } = transition.live(job.job)
   const { idle = [], busy = [] } = pools?.[pool] ?? {}
-  // An older provider ignores `gpus.ptx`, so it may bid although its driver is too old.
+  // An offer may be trimmed of `gpus.ptx`, so a provider may bid although its driver is too old.
   const isUnfit = (peer: PeerId): boolean =>
     (refused[peer]?.final === true && !TRANSIENT_CODES.includes(refused[peer].code)) ||
     (bids[peer] !== undefined && bidFault(job.spec.needs, bids[peer].bid) === RefusalCode.driver)

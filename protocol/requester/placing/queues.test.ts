@@ -22,7 +22,7 @@ test('a job shows the queue in which it stands best, and follows changes', (t) =
   t.like(script.job(), { state: 'waiting', attempt: 1 })
 })
 
-test('older providers and impossible numbers give no place', (t) => {
+test('missing and impossible numbers give no place', (t) => {
   for (const queue of [undefined, { jobs: 0 }, { jobs: 4e9 }, { jobs: 2, place: 3 }])
     t.is(shown(waiting(queue)), undefined)
 })

@@ -3,7 +3,7 @@ import type { JobSpec } from '../../job-spec.ts'
 import type { PastLinks } from '../../market/links.ts'
 import { RefusalCode } from '../../messages/messages.ts'
 import { refusal } from '../_messages.ts'
-import { bidOf, Script, specOf, submitOf, unit, versions } from '../_script.ts'
+import { bidOf, Script, specOf, submitOf, unit } from '../_script.ts'
 
 const PEERS = ['a', 'b', 'c']
 const split = {
@@ -17,8 +17,7 @@ const split = {
   token: { roundTrips: 2, readMib: 40_000 }
 }
 const gpu = (gb: number) => ({
-  units: [{ ...unit, unit: 'gpu:0', model: 'rtx4090', memoryGb: gb, vramMib: gb * 1024 }],
-  versions: { ...versions, relayCommit: true, features: ['split'] }
+  units: [{ ...unit, unit: 'gpu:0', model: 'rtx4090', memoryGb: gb, vramMib: gb * 1024 }]
 })
 
 /** A job that three friends have refused whole, and are now offered in parts. */

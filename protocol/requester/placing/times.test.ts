@@ -20,7 +20,7 @@ function termsWith(times?: JobTimes): Commit['terms'] | undefined {
     validMs: 30_000,
     name: 'p1',
     region: '',
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
+    versions: { swarm: '0.9.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' },
     addrs: []
   })
   script.grant('p1')

@@ -110,10 +110,9 @@ function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Me
   const originals = presentMembers(job, gang).filter(isOriginal)
   const nextLead = recentlyHeardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
   const driver = gang.lost?.[gang.driver] === undefined || nextLead === undefined ? gang.driver : nextLead.peer
-  // No reason codes: members of all versions must agree on a Commit.
   const lost = Object.entries(gang.lost ?? {})
     .filter(([peer]) => added.every((member) => member.peer !== peer))
-    .map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
+    .map(([peer, loss]) => ({ peer, cause: loss.cause, ...briefReason(loss) }))
   const commit: Commit = {
     ...gang.commit,
     members: withMembers(gang.commit.members, added),

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { EndCause, type UnitTime, type UsageReceipt } from '../../messages/messages.ts'
-import { finish, leaseEnd } from '../_messages.ts'
+import { finish, leaseEnd, unitTimeOf } from '../_messages.ts'
 import { receiptFault } from './receipts.ts'
 import { Script, signed } from '../_script.ts'
 
@@ -89,7 +89,7 @@ test('a late LeaseEnd can bill no more than the term, and no more unsigned use t
   const { termMs, leaseTtlMs } = gang.terms
   const wallMs = gang.committedAt + 10 * termMs
   const fault = (unitMs: number, signedUnitMs: number): string => {
-    const { receipt } = leaseEnd(script, 'p1', {}, { unitMs, signedUnitMs })
+    const { receipt } = leaseEnd(script, 'p1', {}, { unitMs, signedUnitMs, unitTime: unitTimeOf(script, 'p1', unitMs) })
     return receipt === undefined ? 'none' : receiptFault(job, gang, member, receipt, 'me', wallMs)
   }
   t.is(fault(termMs, termMs), '')
@@ -113,4 +113,17 @@ test('a lost member bills one more ttl, or longer if a delegate may have been cu
   t.regex(faultOf(['p2'], 92_000), /at most/)
   t.is(faultOf(['p1', 'p2'], 92_000), '')
   t.regex(faultOf(['p1', 'p2'], 3_600_000), /at most/)
+})
+
+test('a receipt without a unit time is disputed, unless the lease was too short to have any left', (t) => {
+  const disputeOf = (unitMs: number): string | undefined => {
+    const script = new Script().running(['p1'])
+    const job = script.job()
+    const gang = job.gangs[job.attempt]
+    const [member] = gang?.members ?? []
+    const { receipt } = leaseEnd(script, 'p1', {}, { unitMs, signedUnitMs: unitMs })
+    return gang && member && receipt && receiptFault(job, gang, member, receipt, 'me', gang.committedAt + unitMs)
+  }
+  t.is(disputeOf(180_000), '')
+  t.is(disputeOf(180_001), 'no unit time')
 })

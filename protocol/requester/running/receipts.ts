@@ -1,10 +1,10 @@
 /** Receipts for ended leases: whether the requester countersigns them. */
-import { CUT_OFF_MS, MESSAGE_TTL_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
+import { CUT_OFF_MS, MESSAGE_TTL_MS, RESTORED_GAP_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
 import type { LeaseEnd, LeaseEndAck, PeerId, ReceiptSignature, Signed, UsageReceipt } from '../../messages/messages.ts'
 import { type EndedLease, endKey, type Gang, type GangMember, type Job, memberOf } from '../job.ts'
 import type { Introduced } from '../../reputation/ledger.ts'
 import { provenSpeed } from '../../reputation/proven-speed.ts'
-import { provedUnitMs } from '../../reputation/receipts.ts'
+import { isOwn, provedUnitMs } from '../../reputation/receipts.ts'
 import { elapsedMs } from '../phases.ts'
 import { seenRun, speedNoteFor } from './seen-run.ts'
 import type { Transition } from '../transition.ts'
@@ -18,6 +18,8 @@ import { pay } from '../payment/vouchers.ts'
 const TERM_SLACK_MS = 10_000
 /** The maximum clock drift between peers: 500 ppm or 43 s a day, the worst case for an undisciplined oscillator. */
 const MAX_DRIFT = 1.0005
+/** A lease this short may have no time left to sign, just after its provider restarted or its clock was set back. */
+const MAX_UNTIMED_MS = RESTORED_GAP_MS + UNIT_TIME_SLACK_MS
 
 /**
  * Journals the end of a lease, and countersigns or disputes its receipt. The receipt stays pending until this peer
@@ -179,11 +181,12 @@ function amountFault(job: Job, gang: Gang, member: GangMember, body: UsageReceip
 
 /**
  * Why the receipt's UnitTime (the signed interval in which the units were used) does not match this lease, or empty. A
- * provider that could pick the interval freely could lease a unit twice without leaving a proof. Older versions send
- * none.
+ * provider that could pick the interval freely could lease a unit twice without leaving a proof.
  */
-function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceipt, wallMs: number): string {
-  if (unitTime === undefined) return ''
+function unitTimeFault(gang: Gang, member: GangMember, receipt: UsageReceipt, wallMs: number): string {
+  const { unitTime, unitMs } = receipt
+  if (unitTime === undefined)
+    return isOwn(receipt) || unitMs <= member.units.length * MAX_UNTIMED_MS ? '' : 'no unit time'
   const { units, commit, sinceAt, untilAt } = unitTime.body
   if (unitTime.from !== member.peer || commit !== (gang.leased[member.peer] ?? commit))
     return 'unit time of another lease'

@@ -13,13 +13,11 @@ import {
 import { outcomeFields, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
+import { lostPeers, restartsOf } from '../losses.ts'
 import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal, isLossOf, isReturned } from '../../messages/roster.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import { briefReason } from '../../messages/make.ts'
-import { reasonCodeOf } from '../../older-texts.ts'
 import { isOwnerStop } from '../../messages/owner-stop.ts'
 
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
@@ -90,10 +88,7 @@ export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = 
 function awaitsMember(transition: Transition, job: Job, gang: Gang): boolean {
   const { heard } = transition.live(job.job)
   const isSaving = (peer: PeerId): boolean =>
-    peer === gang.driver &&
-    (hasRevision(transition.context, Revision.current)
-      ? !LEAD_GIVEN_UP.includes(reasonCodeOf(gang.lost?.[peer]))
-      : isReplaced(gang, peer))
+    peer === gang.driver && !LEAD_GIVEN_UP.includes(gang.lost?.[peer]?.reasonCode)
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false

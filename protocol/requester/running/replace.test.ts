@@ -84,16 +84,3 @@ test('a replacement that is no longer possible is given up once', (t) => {
   t.is(script.job().state, 'running')
   t.is(script.events.filter(({ event }) => event === 'job:not-replaced').length, 1)
 })
-
-test('a lead that an older version replaced is still waited for while it saves its work', (t) => {
-  const script = running(['p1', 'p2'])
-  const lead = leadOf(script)
-  const older = JSON.parse(JSON.stringify(replace(script, lead, true).journal)) as typeof script.journal
-  for (const record of older) if (record.type === 'requester/lost') delete record.replaced
-  script.journal = older
-  script.restart()
-  t.is(script.job().gangs[1]?.lost?.[lead]?.replaced, undefined)
-  const other = lead === 'p1' ? 'p2' : 'p1'
-  script.receive(other, leaseEnd(script, other, { cause: EndCause.driverLost }))
-  t.is(script.job().state, 'salvaging')
-})

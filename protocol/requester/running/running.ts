@@ -58,7 +58,7 @@ export function onStarted(transition: Transition, message: Signed<Started>): voi
     head: gang.head,
     peers: gang.members.map((member) => member.peer)
   })
-  // `holdMs` is how long a failed program's sandbox is kept for debugging. This lead is too old or forbids attaching,
+  // `holdMs` is how long a failed program's sandbox is kept for debugging. This lead forbids attaching,
   // so it will not keep the sandbox.
   if (gang.terms.holdMs && !started.holdMs) transition.emit(job, 'job:not-held', { peer: gang.driver })
   beginRunning(transition, job.job)

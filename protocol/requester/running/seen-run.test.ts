@@ -112,5 +112,5 @@ test('how far an expected time was off is measured with the spread that its rang
   t.true(Math.abs(surprise - 2 * NORMAL_SPREAD) < 0.01, String(surprise))
   const { spread: _, ...older } = expected
   const job = { ...script.job(), plan: [{ ...row, expected: older }] }
-  t.is(seenRun(job, undefined)?.surprise, undefined, 'a plan of an older version does not say its spread')
+  t.is(seenRun(job, undefined)?.surprise, undefined, 'a stored plan may lack its spread')
 })

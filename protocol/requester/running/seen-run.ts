@@ -48,7 +48,7 @@ function billedRunMs(ended: EndedLease | undefined): number | undefined {
   return Math.max(1, endedAt - startedAt, unitMs / units.length)
 }
 
-/** The prediction error in standard deviations. Omitted if the predicted range is empty or from an older version. */
+/** The prediction error in standard deviations. Omitted if the predicted range is empty or has no spread. */
 function predictionErrorOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun, 'surprise'> {
   if (expected?.spread === undefined) return {}
   const { ms, leastMs, mostMs, spread } = expected

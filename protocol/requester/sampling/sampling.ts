@@ -4,7 +4,6 @@
  */
 import { nodesToSeek } from '../../fit/total.ts'
 import { MAX_DIRECT_OFFERS } from '../../limits.ts'
-import { hasRevision, Revision } from '../../revision.ts'
 import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Transition } from '../transition.ts'
@@ -26,7 +25,7 @@ export type SamplingStep = 'lookUp' | 'gossip' | 'settle'
 
 /** Whether a search begins with a sample instead of gossip. */
 export function beginsWithSample({ state, context }: Transition, { spec }: Job): boolean {
-  if (!hasRevision(context, Revision.current) || state.networkNodes < MIN_SAMPLED_NODES) return false
+  if (state.networkNodes < MIN_SAMPLED_NODES) return false
   // People who know each other also find closed providers by gossip, and fair share needs a job in all their queues.
   const { mine, friends } = state.contacts
   const knowsOthers = Object.keys(friends).length > 0 || mine.some((peer) => peer !== context.self)

@@ -1,7 +1,6 @@
 /** A busy lab with faults, drawn from a seed. */
 import { jobIdOf } from '../../job-id.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
-import { Revision } from '../../revision.ts'
 import { createRng, type Rng } from '../../rng.ts'
 import { hash } from '../_seeds.ts'
 import { NO_FAULTS } from '../network.ts'
@@ -28,9 +27,7 @@ export const WAKES_AT_MS = 1_800_000
 const GPUS: Readonly<Record<PeerId, number>> = { p0: 4, p1: 4, p2: 2 }
 /** Each comes first on her own machine, and needs the other's too. */
 const OWNERS = ['p0', 'p1']
-/** Its offers state no turn. */
-const OLD_REQUESTER = 'old'
-const USERS = ['r0', 'r1', OLD_REQUESTER]
+const USERS = ['r0', 'r1', 'r2']
 const AWAKE = [...Object.keys(GPUS), ...USERS]
 const PEERS = [...AWAKE, SLEEPER]
 const CPU_UNIT = { ...unitOf('cpu:0'), model: 'cpu', vramMib: 0, memoryGb: 0 }
@@ -106,8 +103,7 @@ function drawNode(rng: Rng, self: PeerId, trust: Trust): NodePlan {
       friends
     },
     skewMs: rng.below(20_000) - 10_000,
-    driftPpm: rng.below(400) - 200,
-    revision: self === OLD_REQUESTER ? Revision.queues : Revision.current
+    driftPpm: rng.below(400) - 200
   }
 }
 
@@ -127,7 +123,7 @@ function drawJobs(rng: Rng): JobPlan[] {
     ...Array.from({ length: 6 }, () => drawJob('r0', 100 + rng.below(1_000), SINGLE)),
     drawJob(SLEEPER, 5_000, LARGEST),
     ...OWNERS.map((owner) => drawJob(owner, 10_000 + rng.below(5_000), LARGEST)),
-    ...[...OWNERS, OLD_REQUESTER].map((peer) => drawJob(peer, 10_000 + rng.below(5_000), ALL_CPUS)),
+    ...[...OWNERS, 'r2'].map((peer) => drawJob(peer, 10_000 + rng.below(5_000), ALL_CPUS)),
     ...SHAPES.map((shape) => drawJob(pick(rng, USERS), 10_000 + rng.below(60_000), shape))
   ]
 }

@@ -1,17 +1,14 @@
 /** Scenarios whose jobs ask for a total of GPUs. */
-import { Feature, withFeature } from '../../fit/features.ts'
 import { withTotalGpus } from '../../fit/total.ts'
-import { Revision } from '../../revision.ts'
 import { createRng } from '../../rng.ts'
 import { type JobPlan, type NodePlan, type Scenario, unitOf } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
 
-/** Gives a provider this many GPUs, and the feature for ranks. */
+/** Gives a provider this many GPUs. */
 export function withGpus(node: NodePlan, count: number, isAllOrNone = false): NodePlan {
   const units = Array.from({ length: count }, (_, index) => unitOf(`${node.self}:${index}`))
-  const versions = withFeature(node.settings.versions, Feature.totalGpus)
   const together = isAllOrNone && { together: units.map(({ unit }) => unit) }
-  return { ...node, settings: { ...node.settings, units, versions, ...together } }
+  return { ...node, settings: { ...node.settings, units, ...together } }
 }
 
 export function withTotal(job: JobPlan, totalGpus: number): JobPlan {
@@ -23,12 +20,7 @@ export function withTotal(job: JobPlan, totalGpus: number): JobPlan {
 /** Makes a scenario's providers unequal. Its first job, and most others, then ask for a total. */
 export function withTotals<S extends Scenario>(scenario: S): S {
   const rng = createRng(scenario.seed).fork('total')
-  const requesters = new Set(scenario.jobs.map(({ requester }) => requester))
-  const nodes = scenario.nodes.map((node) => {
-    const revision = requesters.has(node.self) || rng.below(4) > 0 ? Revision.current : node.revision
-    const isCurrent = revision === Revision.current
-    return isCurrent ? withGpus({ ...node, revision }, 1 + rng.below(4), rng.below(6) === 0) : node
-  })
+  const nodes = scenario.nodes.map((node) => withGpus(node, 1 + rng.below(4), rng.below(6) === 0))
   const gpus = nodes.flatMap(({ settings }) => (settings.offering ? settings.units : [])).length
   const jobs = scenario.jobs.map((job, index) => {
     const isKept = job.spec.command[0] === SYNC_COMMAND || (index > 0 && rng.below(4) === 0)

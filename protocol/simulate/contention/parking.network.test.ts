@@ -1,6 +1,5 @@
 import test from 'ava'
 import { jobIdOf } from '../../job-id.ts'
-import { Revision } from '../../revision.ts'
 import { createRng } from '../../rng.ts'
 import { hash } from '../_seeds.ts'
 import { NO_FAULTS } from '../network.ts'
@@ -65,7 +64,7 @@ for (const [who, trust, friends, withinMs] of JOINS)
     t.true(delayMs < withinMs, `${delayMs} ms`)
   })
 
-test('parked jobs and gangs all start, with crashes, lost messages and older nodes', (t) => {
+test('parked jobs and gangs all start, with crashes and lost messages', (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     const rng = createRng(seed)
     const jobs = Array.from({ length: 24 }, (_, index) =>
@@ -80,9 +79,8 @@ test('parked jobs and gangs all start, with crashes, lost messages and older nod
       (peer): FaultPlan => ({ type: 'crash', peer, atMs: rng.below(4 * MINUTE_MS), downMs: 5_000 })
     )
     const scenario = market(seed, jobs, faults)
-    const nodes = scenario.nodes.map((node, index) => (index % 3 === 0 ? { ...node, revision: Revision.queues } : node))
     const network = { ...NO_FAULTS, dropPerMille: 30, duplicatePerMille: 30 }
-    const { problems, log } = runLab({ ...scenario, nodes, network }, 'friends')
+    const { problems, log } = runLab({ ...scenario, network }, 'friends')
     t.deepEqual(problems, [], `seed ${seed}`)
     t.is(
       new Set(log.filter(({ event }) => event === 'job:started').map(({ job }) => job)).size,

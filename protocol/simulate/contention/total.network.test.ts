@@ -3,7 +3,6 @@ import type { LogLine } from '../../checker/checker.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { Preference } from '../../market/ranker.ts'
 import type { Requirements } from '../../messages/messages.ts'
-import { Revision } from '../../revision.ts'
 import { createRng } from '../../rng.ts'
 import { hash, ONE_SEED, runSeed, SEEDS, Totals } from '../_seeds.ts'
 import { NO_FAULTS } from '../network.ts'
@@ -14,8 +13,8 @@ import { drawScenario, type FaultPlan, gangSpec, type JobPlan, type NodePlan, se
 import { drawLab, runLab, SLEEPER, type Trust, WAKES_AT_MS } from './_lab.ts'
 import { withGpus, withTotal, withTotals } from './_total.ts'
 
-/** A provider's GPUs. It leases `together` only as a whole, and `old` is a provider that knows no totals. */
-type Machine = number | { together: number } | { old: number }
+/** A provider's GPUs. It leases `together` only as a whole. */
+type Machine = number | { together: number }
 
 function seedsOf(count: number): number[] {
   return ONE_SEED === undefined ? Array.from({ length: Math.ceil(count) }, (_, seed) => seed) : [ONE_SEED]
@@ -24,9 +23,7 @@ function seedsOf(count: number): number[] {
 function nodeOf(self: string, machine: Machine): NodePlan {
   const node = { self, settings: settingsOf(self, machine !== 0, []), skewMs: 0, driftPpm: 0 }
   if (typeof machine === 'number') return withGpus(node, machine)
-  if ('together' in machine) return withGpus(node, machine.together, true)
-  const { units } = withGpus(node, machine.old).settings
-  return { ...node, settings: { ...node.settings, units }, revision: Revision.queues }
+  return withGpus(node, machine.together, true)
 }
 
 function jobOf(requester: string, atMs: number, runMs: number, needs: Partial<Requirements> = {}): JobPlan {
@@ -60,8 +57,6 @@ const PLACEMENTS: Array<[Machine[], number, number[] | RegExp]> = [
   [[{ together: 4 }, 3], 6, [4, 2]],
   [[{ together: 4 }, { together: 3 }, { together: 3 }], 6, [3, 3]],
   [[{ together: 4 }, 1, 1], 2, [1, 1]],
-  [[{ old: 4 }, 2], 3, [2, 1]],
-  [[{ old: 4 }, 2], 4, /^4 GPUs needed, and the providers that fit have 3$/],
   [[1, 4, 1], 7, /^7 GPUs needed, and the providers that fit have 6$/],
   [[{ together: 4 }, { together: 4 }], 6, /have 8, but lease them only in counts that do not add up to 6$/]
 ]
@@ -77,11 +72,6 @@ for (const [machines, totalGpus, expected] of PLACEMENTS) {
     t.deepEqual(events('job:committed', job)[0]?.['gpus'], expected)
   })
 }
-
-test('a job with ranks leaves out older providers', (t) => {
-  const job = withTotal(jobOf('r0', 100, 5_000, { perNode: true }), 3)
-  t.regex(String(run(t, [{ old: 1 }, 2], [job])('job:ended', job)[0]?.['detail']), /that fit have 2/)
-})
 
 test('a job does not wait for busy providers that have too few GPUs', (t) => {
   const job = withTotal(jobOf('r0', 5_000, 5_000), 7)
@@ -172,7 +162,7 @@ for (const trust of ['members', 'friends'] as const) {
     for (const seed of seedsOf(SEEDS / 100)) {
       const lab = drawLab(seed, trust)
       const rng = createRng(seed).fork('total')
-      const mayBeTotal = ({ requester, spec }: JobPlan): boolean => spec.needs.gpus !== undefined && requester !== 'old'
+      const mayBeTotal = ({ spec }: JobPlan): boolean => spec.needs.gpus !== undefined
       const jobs = lab.jobs.map((job) =>
         mayBeTotal(job) && rng.below(2) === 0 ? withTotal(job, 2 + rng.below(9)) : job
       )

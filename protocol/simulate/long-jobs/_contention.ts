@@ -5,7 +5,6 @@ import type { JobSpec } from '../../job-spec.ts'
 import { DEFAULT_TERM_MS } from '../../limits.ts'
 import { Yielding } from '../../map/yielding.ts'
 import { contestedLease, othersWaiting } from '../../requester/running/contention.ts'
-import { Revision } from '../../revision.ts'
 import { hash } from '../_seeds.ts'
 import type { SimNode } from '../node.ts'
 import { simulate } from '../run.ts'
@@ -29,7 +28,7 @@ export interface Lab {
   /** The GPUs of the providers `p0`, `p1`, …, or 0 for a CPU. */
   gpus: number[]
   work: Work[]
-  /** Makes it an open network. The user `old` states no turn and sends no claims. */
+  /** Makes it an open network. */
   friends?: string[]
   seconds?: number
 }
@@ -107,7 +106,7 @@ export function runLab(t: ExecutionContext, { gpus, work, friends, seconds = 200
         ? [{ ...unit, unit: 'cpu:0', model: '' }]
         : Array.from({ length: gpus[at] ?? 1 }, (_, index) => ({ ...unit, unit: `${self}:${index}` }))
     const settings = { ...plain, units, friends: friends ?? [], maxTermMs: DEFAULT_TERM_MS }
-    return { self, settings, skewMs: 0, driftPpm: 0, revision: self === 'old' ? Revision.queues : Revision.current }
+    return { self, settings, skewMs: 0, driftPpm: 0 }
   })
   const users = work.map((each) => new User(each))
   const network = { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 }

@@ -1,22 +1,12 @@
 /** Jobs that ride out outages and add workers, on providers that support both. */
 import type { ExecutionContext } from 'ava'
-import { Feature } from '../../fit/features.ts'
 import { jobIdOf } from '../../job-id.ts'
 import type { JobSpec } from '../../job-spec.ts'
 import type { Requirements } from '../../messages/messages.ts'
-import { Revision } from '../../revision.ts'
 import { hash } from '../_seeds.ts'
 import { simulate } from '../run.ts'
-import { type FaultPlan, gangSpec, type JobPlan, type NodePlan, providerSettings } from '../scenario.ts'
+import { type FaultPlan, gangSpec, type JobPlan, providerSettings } from '../scenario.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
-
-export const FEATURES = [Feature.outages, Feature.elasticRay]
-
-export function upgraded(node: NodePlan): NodePlan {
-  const { versions } = node.settings
-  const features = [...(versions.features ?? []), ...FEATURES]
-  return { ...node, revision: Revision.current, settings: { ...node.settings, versions: { ...versions, features } } }
-}
 
 /** Drops all links of a peer. */
 export function outage(peer: string, peers: string[], atMs: number, forMs: number): FaultPlan[] {
@@ -36,8 +26,6 @@ export interface LongJob {
   faults?: FaultPlan[]
   /** A job of this provider's owner, which waits for its GPU from 50 s on. */
   rival?: { peer: string; untilMs: number }
-  /** Providers without the features. */
-  older?: string[]
   settings?: (peer: string) => Partial<ProviderSettings>
 }
 
@@ -55,10 +43,7 @@ function rivalJob({ peer, untilMs }: NonNullable<LongJob['rival']>): JobPlan {
 }
 
 /** Runs a job of 400 s, by default on two of four providers. Times are in seconds. */
-export function runLongJob(
-  t: ExecutionContext,
-  { needs, spec, demand, faults = [], older = [], settings, rival }: LongJob
-) {
+export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = [], settings, rival }: LongJob) {
   const plain = gangSpec(2, ['400000', '0', '0'])
   const nodes = PEERS.map((self) => ({
     self,
@@ -78,7 +63,7 @@ export function runLongJob(
   }
   const scenario = {
     seed: 1,
-    nodes: nodes.map((node) => (older.includes(node.self) ? node : upgraded(node))),
+    nodes,
     jobs: rival === undefined ? [job] : [job, rivalJob(rival)],
     network: { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 },
     faults,

@@ -27,7 +27,6 @@ const CASES: Array<[title: string, lab: Lab, held: number[], returned: number]> 
     [1, 3, 0, 1],
     1
   ],
-  ['makes room for an older gang', { gpus: [1, 1, 1], work: [A, job('old', { nodes: 2 })] }, [1, 1], 2],
   [
     'makes room together with another',
     { gpus: [2, 2], work: [A, map('b'), job('c', { gpus: 2, nodes: 2 })] },
@@ -58,7 +57,6 @@ const CASES: Array<[title: string, lab: Lab, held: number[], returned: number]> 
   ['of a friend ignores strangers', { gpus: [2], work: [A, job('b')], friends: ['a'] }, [2, 0], 0],
   ['of a stranger yields to a friend', { gpus: [2], work: [A, map('b', 30)], friends: ['b'] }, [0, 2], 2],
   ['ignores a gang that is too large', { gpus: [1, 1], work: [A, job('b', { nodes: 3 })] }, [2, 0], 0],
-  ['backs off from an older one', { gpus: [1], work: [A, job('old', { nodes: 3 })], seconds: 1000 }, [1, 0], 3],
   [
     'ignores a job that another blocks',
     { gpus: [2], work: [job('c', { at: 1 }), map('a', 9), job('b', { gpus: 2 })] },

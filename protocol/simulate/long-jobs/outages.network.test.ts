@@ -31,7 +31,6 @@ for (const role of ['lead', 'worker'] as const) {
       75,
       (peer) => ({ faults: [{ type: 'restore', peer, atMs: 20_000, downMs: 30_000, lostPerMille: 1000, clockMs: 0 }] })
     ],
-    'is silent and older': [45, (peer) => ({ faults: cut(peer), older: [peer] })],
     'is silent in a replica': [45, (peer) => ({ faults: cut(peer), spec: { outlastsSilence: false } })],
     'is silent while the other rank fails': [
       85,

@@ -1,7 +1,7 @@
 /** Ray jobs that replace lost workers, grow and shrink. */
 import test from 'ava'
 import { createRng } from '../../rng.ts'
-import { FEATURES, outage, PEERS, runLongJob, upgraded } from './_runs.ts'
+import { outage, PEERS, runLongJob } from './_runs.ts'
 import { hash, ONE_SEED, SEEDS, Totals } from '../_seeds.ts'
 import { simulatePaid } from '../payment/run.ts'
 import { drawPaidScenario } from '../payment/scenario.ts'
@@ -12,20 +12,18 @@ import { DEFAULT_TERM_MS } from '../../limits.ts'
 import { jobOf, runPaid } from '../payment/_runs.ts'
 import { EPOCH_AT } from '../clock.ts'
 
-const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
+const RANGE = { nodes: 1, maxNodes: 3 }
 const CONTINUED = { cause: 'succeeded', starts: 1 }
 /** The demand changes every 100 s. */
 const demandOf = (...counts: number[]) => counts.map((nodes, at) => ({ atMs: at * 100_000, nodes }))
 
 test('a lost worker is replaced without a restart, and the newcomer returns its files', (t) => {
   const needs = { minNodes: 1 }
-  const { worker, lead } = runLongJob(t, { needs })
+  const { worker } = runLongJob(t, { needs })
   const faults = outage(worker, PEERS, 20_000, 800_000)
   const run = runLongJob(t, { needs, faults })
   t.like(run, { ...CONTINUED, outputs: 2 })
   t.true(run.timeOf('job:member-joined') < 45)
-  const others = PEERS.filter((peer) => peer !== lead && peer !== worker)
-  for (const older of [[lead], others]) t.like(runLongJob(t, { needs, faults, older }), { ...CONTINUED, outputs: 1 })
 })
 
 test('a lost worker joins again once its link is back, and the files of each stay arrive', (t) => {
@@ -91,8 +89,10 @@ test('a range waits for an added worker, ends with its loss, and ignores one tha
 })
 
 test('a range grows on a pool, also if its audience names only the pool', (t) => {
-  const pool = upgraded(
-    poolNode('pool', { max: 5, idleMs: 60_000, startTimeoutMs: 180_000 }, { queueMs: 20_000, bootMs: 20_000 })
+  const pool = poolNode(
+    'pool',
+    { max: 5, idleMs: 60_000, startTimeoutMs: 180_000 },
+    { queueMs: 20_000, bootMs: 20_000 }
   )
   const spec = { only: [{ label: '--only', names: [], peers: ['pool'] }] }
   const scenario = scenarioWith(1, hash, [pool], [{ atMs: 5000, runMs: 120_000, needs: RANGE, spec }])
@@ -104,9 +104,7 @@ test('a range grows on a pool, also if its audience names only the pool', (t) =>
 test('the allowance of an added worker does not end the job', (t) => {
   // The lead is free, and the other provider is trusted for 200 s. Without minNodes it joins only near the end.
   const adapt = (node: NodePlan) =>
-    upgraded(
-      node.self === 'p0' ? { ...node, settings: { ...providerSettings('p0', true), priceMicroPerGpuHour: 0 } } : node
-    )
+    node.self === 'p0' ? { ...node, settings: { ...providerSettings('p0', true), priceMicroPerGpuHour: 0 } } : node
   for (const minNodes of [0, 1]) {
     const job = { ...jobOf(100, 280_000, { ...RANGE, minNodes }), demand: demandOf(2) }
     const faults = outage('p1', PEERS, 0, 10_000)
@@ -148,7 +146,6 @@ function withGrowth<S extends Scenario>(base: S): S {
   )
   return {
     ...base,
-    nodes: base.nodes.map((node) => (rng.below(10) === 0 ? node : upgraded(node))),
     jobs: base.jobs
       .slice(0, 2)
       .map((job, at) => (at === 0 ? grow(job) : job))

@@ -8,7 +8,7 @@ import { NO_FAULTS } from '../network.ts'
 import { gangSpec, type JobPlan, type NodePlan, settingsOf, unitOf } from '../scenario.ts'
 import { CURRENCY, type PaidScenario, type WalletPlan } from './plan.ts'
 import { simulatePaid, totalOf } from './run.ts'
-import { PLENTY_MICRO, withPaidGrace } from './scenario.ts'
+import { PLENTY_MICRO } from './scenario.ts'
 
 export const WALLET: WalletPlan = { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
 
@@ -24,8 +24,6 @@ export type Setup = Partial<PaidScenario> & {
   payer?: Partial<WalletPlan>
   skewMs?: number
   saveMs?: number
-  /** Providers of release 0.5. */
-  old?: string[]
   adapt?: (node: NodePlan) => NodePlan
   /** Problems that follow from the scenario itself. */
   excused?: RegExp
@@ -35,7 +33,7 @@ export type Setup = Partial<PaidScenario> & {
 export function runPaid(
   t: ExecutionContext,
   jobs: JobPlan[],
-  { providers = 1, payer, skewMs = 0, saveMs, old = [], adapt = (node) => node, excused, ...more }: Setup = {}
+  { providers = 1, payer, skewMs = 0, saveMs, adapt = (node) => node, excused, ...more }: Setup = {}
 ) {
   const peers = ['r', ...Array.from({ length: providers }, (_, at) => `p${at}`)]
   const price = { currency: CURRENCY, priceMicroPerGpuHour: 360_000 }
@@ -52,7 +50,6 @@ export function runPaid(
           usesSnapshots: true
         })
       )
-      .map((node) => (old.includes(node.self) ? node : withPaidGrace(node)))
       .map(adapt),
     wallets: { ...Object.fromEntries(peers.map((peer) => [peer, WALLET])), r: { ...WALLET, ...payer } },
     jobs,

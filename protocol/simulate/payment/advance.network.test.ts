@@ -49,12 +49,10 @@ for (const nodes of [1, 3]) {
     })
 }
 
-test('channels and older providers get no advance', (t) => {
-  for (const setup of [{}, { payer, old: ['p0'] }]) {
-    const { causes, billedMicro } = runPaid(t, [limited(50_000)], { ...setup, faults: [sleep(150_000)] })
-    t.deepEqual(causes, ['unpaid'])
-    t.true(billedMicro < 6_000)
-  }
+test('channels get no advance', (t) => {
+  const { causes, billedMicro } = runPaid(t, [limited(50_000)], { faults: [sleep(150_000)] })
+  t.deepEqual(causes, ['unpaid'])
+  t.true(billedMicro < 6_000)
 })
 
 test('another job cannot take a reserved advance', (t) => {
@@ -91,7 +89,7 @@ test('an explicit orphan timeout ends a lease within its advance', (t) => {
 
 test('a job with a short retention is remembered for as long as its advance may be billed', (t) => {
   const job = jobOf(100, 1_500_000, { minNodes: 1, termMs: 3_600_000 })
-  const spec = { ...job.spec, maxCostMicro: 400_000, times: { retentionMs: 60_000 } }
+  const spec = { ...job.spec, maxCostMicro: 400_000, outlastsSilence: true, times: { retentionMs: 60_000 } }
   const faults: FaultPlan[] = [{ type: 'cut', from: ['p0', 'r'], to: ['p0', 'r'], atMs: 15_000, forMs: 1_200_000 }]
   const { log } = runPaid(t, [{ ...job, spec, stopAtMs: 30_000 }], { payer, providers: 1, faults, healAtMs: 1_300_000 })
   t.true(log.some(({ node, event }) => node === 'p0' && event === 'receipt:countersigned'))

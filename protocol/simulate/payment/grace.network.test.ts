@@ -66,9 +66,8 @@ for (const [way, isOffChain] of Object.entries({ channel: false, statement: true
     assertGrace(t, run(t, jobWith(undefined, {}, STOP_AT_MS)), 30_000, 0)
   })
 
-  test(`${way}: with an old provider or a silent requester, the program ends 57 s after the last renewal`, (t) => {
+  test(`${way}: with a silent requester, the program ends 57 s after the last renewal`, (t) => {
     const job = jobWith(120_000, { termMs: 35_000 })
-    assertGrace(t, run(t, job, { old: ['p0'] }), 42_000, 0)
     assertGrace(t, run(t, job, { faults: [{ type: 'crash', peer: 'r', atMs: 34_000, downMs: 200_000 }] }), 42_000, 0)
   })
 

@@ -196,7 +196,7 @@ test('a provider loses only the last minute if its requester stays away for days
   between(t, run.billedMicro - run.claimedMicro, 0, 6_000)
 })
 
-test('an old requester, and a stranger without a wallet, get no lease', (t) => {
+test('a requester without a limit, and a stranger without a wallet, get no lease', (t) => {
   for (const setup of [{ wallets: { p0: WALLET } }, { payer: { isOffChain: true }, isPrivate: false }])
     t.false(runPaid(t, [jobOf(100, 10_000)], setup).log.some(({ event }) => event === 'hold:granted'))
 })

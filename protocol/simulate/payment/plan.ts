@@ -29,7 +29,7 @@ export type WalletAction = { atMs: number; peer: PeerId } & (
 )
 
 export interface PaidScenario extends Scenario {
-  /** A node without an entry has no payment support, as in release 0.4. */
+  /** A node without an entry has no wallet and no monthly limit. */
   wallets: Record<PeerId, WalletPlan>
   actions: WalletAction[]
   isPrivate: boolean

@@ -52,7 +52,7 @@ test('a job that refuses a price does not hold up the next one in the queue', (t
 
 for (const [title, spec] of [
   ['a limit of its own', { hasCeiling: false }],
-  ['no prices, as 0.5.0 stored it,', { prices: undefined, hasCeiling: undefined }]
+  ['no recorded prices', { prices: undefined, hasCeiling: undefined }]
 ] as const)
   test(`a job with ${title} takes the higher price`, (t) => {
     const { jobs, job, priceChanges } = queued(spec as Partial<JobSpec>)

@@ -5,8 +5,6 @@ import { EPOCH_AT } from '../clock.ts'
 import { drawFaults, drawScenario, type FaultPlan, type JobPlan, type NodePlan, pick } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
 import { CURRENCY, type PaidScenario, type PriceChange, type WalletAction, type WalletPlan } from './plan.ts'
-import { Feature } from '../../fit/features.ts'
-import { Revision } from '../../revision.ts'
 
 /** More than any run can spend. */
 export const PLENTY_MICRO = 100_000_000
@@ -31,8 +29,7 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
     const price = { currency: CURRENCY, priceMicroPerGpuHour: 250_000 + rng.below(150_000) }
     const saveMs = pick(rng, [0, 20_000, 80_000, 200_000])
-    const paid: NodePlan = { ...shifted, revision: Revision.current, saveMs, settings: { ...node.settings, ...price } }
-    return rng.below(5) === 0 ? paid : withPaidGrace(paid)
+    return { ...shifted, saveMs, settings: { ...node.settings, ...price } }
   })
   return {
     ...base,
@@ -96,13 +93,6 @@ export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
     faults: [...paid.faults, ...absences],
     healAtMs: Math.max(paid.healAtMs, ...sleeps.map(({ atMs, forMs, offlineMs }) => atMs + forMs + offlineMs))
   }
-}
-
-/** Enables paid grace periods and advance payments. Without them, a provider behaves as in release 0.5. */
-export function withPaidGrace(node: NodePlan): NodePlan {
-  const { versions } = node.settings
-  const features = [...(versions.features ?? []), Feature.paidGrace, Feature.advance]
-  return { ...node, settings: { ...node.settings, versions: { ...versions, features } } }
 }
 
 /** A tight limit or ceiling pays for a few minutes. */
