@@ -1,5 +1,5 @@
 /** What a job requires of its providers' sandboxes. */
-import { ANY_SANDBOX, PATH_VARIABLES, withGuarantee } from '../../../protocol/fit/isolation.ts'
+import { ANY_SANDBOX, withGuarantee } from '../../../protocol/fit/isolation.ts'
 import { WORK_PATHS } from '../../lease/sandbox/variable-paths.ts'
 
 interface Job {
@@ -29,9 +29,7 @@ export function isolationOf({ needs, command, env, shellEnv, setup = '' }: Job):
   const args = command.filter((arg) => arg !== MODEL_FOLDER)
   const usesFixedPath =
     needs.isolation !== ANY_SANDBOX && [...args, setup, ...values].some((text) => FIXED_PATH.test(text))
-  const otherwise =
-    translated.length > 0 && !needs.isolation?.includes('paths') ? withGuarantee(needs, PATH_VARIABLES) : needs
-  return (usesFixedPath ? withGuarantee(needs, 'paths') : otherwise).isolation ?? ANY_SANDBOX
+  return (usesFixedPath ? withGuarantee(needs, 'paths') : needs).isolation ?? ANY_SANDBOX
 }
 
 /** The variables of `--shell-env` that a sandbox without fixed paths has to rewrite. */
