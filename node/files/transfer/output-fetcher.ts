@@ -2,8 +2,8 @@
 import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Effect } from '../../../protocol/effects.ts'
-import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import type { Blob, JobId, Output } from '../../../protocol/messages/messages.ts'
+import { ArchiveError, ArchiveErrorCode } from '../archive/errors.ts'
 import { formatMib } from '../archive/limits.ts'
 import type { Clock } from '../../core/clock.ts'
 import { diskSpace } from '../../core/disk/disk-space.ts'
@@ -18,6 +18,8 @@ type FetchResult = Extract<Effect, { type: 'fetchResult' }>
 
 /** Allowance for archive overhead: an archive of incompressible data is slightly larger than its content. */
 const ARCHIVE_OVERHEAD = 1 / 128
+/** Allowance for the notes on what is missing from a result, which a provider adds beyond the limit. */
+const NOTES_BYTES = 4 * 1024 * 1024
 /** Larger archives are deleted once unpacked. Keeping both would double the disk usage for days. */
 const MAX_KEPT_ARCHIVE_BYTES = 512 * 1024 * 1024
 /** How long a provider may take to unpack a result that it stores. After that, the result is downloaded instead. */
@@ -96,14 +98,12 @@ export class OutputFetcher {
       })
       const folder = outputFolderName(output, outputs)
       const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
-      // Providers on older versions limit only the size of the archive.
-      const maxUnpackedBytes = Math.max(maxBytes, OLD_RESULT_BYTES)
       const { listing, ...unpackResult } = await unpackToNewFolder(
         blobs.path(blob.sha256),
         record.output,
         folder,
         firstNumber,
-        maxUnpackedBytes
+        maxBytes + NOTES_BYTES
       )
       const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
       await this.#options.files.saveListing(job, blob.sha256, listing)
@@ -112,7 +112,10 @@ export class OutputFetcher {
         await blobs.release(blob.sha256, resultOwner(job))
       return { row, isRetryable: false }
     } catch (error) {
-      return { row: { ...baseRow, missing: true, reason: (error as Error).message }, isRetryable: isTransient(error) }
+      const isTooLarge = error instanceof ArchiveError && error.code === ArchiveErrorCode.tooLarge
+      const limit = isTooLarge ? `; --max-result allows ${formatMib(maxBytes)} here` : ''
+      const reason = (error as Error).message + limit
+      return { row: { ...baseRow, missing: true, reason }, isRetryable: isTransient(error) }
     }
   }
 
@@ -132,7 +135,7 @@ export class OutputFetcher {
       const { writtenOutside, ...kept } = await client.keepResult(peer, request, deadline)
       return { kept, ...(writtenOutside && { writtenOutside }) }
     } catch (error) {
-      // The result is empty, or its provider is out of space, too old or offline. Other members may have the archive.
+      // The result is empty, or its provider is out of space or offline. Other members may have the archive.
       emit({ event: 'result:not-kept', job, attempt, peer, reason: (error as Error).message })
       return {}
     }

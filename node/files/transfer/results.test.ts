@@ -117,19 +117,33 @@ test('a result without room here is not given up, and fills no disk', async (t) 
   t.regex(files.get(JOB)?.unpacked[0]?.reason ?? '', /do not fit on the disk of .*: free some space/)
 })
 
-test('a result of an older provider may unpack to more than this node takes of an archive', async (t) => {
+/** Downloads an archive of these files, with a limit of 1 MiB. */
+async function fetchWithSmallLimit(t: ExecutionContext, contents: Record<string, string>) {
   const { parts, reported, files, dir, offer } = await setUp(t)
-  const tar = rawTar([{ path: 'table.csv', content: 'a,b\n'.repeat(50_000) }])
+  const tar = rawTar(Object.entries(contents).map(([path, content]) => ({ path, content })))
   const blob = offer(await readFile(writeArchive(join(dir, 'archive'), tar)))
+  t.true(blob.sizeBytes < 2 ** 20, 'the archive itself is within the limit')
   await files.create({ job: JOB, output: join(dir, 'out'), archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
   const report = reported()
   const outputs = [{ peer: 'b', name: 'b', blob }]
   const effect = { type: 'fetchResult', job: JOB, attempt: 1, log: { sha256: '', sizeBytes: 0 }, holders: [], outputs }
-  new Collector({ ...parts, maxBytes: () => 10_000 }).fetch(
+  new Collector({ ...parts, maxBytes: () => 2 ** 20 }).fetch(
     effect as unknown as Extract<Effect, { type: 'fetchResult' }>
   )
   await report
-  t.like(files.get(JOB)?.unpacked[0], { missing: false, reason: '' })
+  return files.get(JOB)?.unpacked[0]
+}
+
+test('a result that unpacks to more than the limit is refused, however small its archive is', async (t) => {
+  const output = await fetchWithSmallLimit(t, { 'table.csv': 'a,b\n'.repeat(2 ** 21) })
+  t.like(output, { missing: true, folder: '' })
+  t.regex(output?.reason ?? '', /more than .*; --max-result allows 1(\.0)? MiB here$/)
+})
+
+test('a result that fills the limit arrives with its note on what did not fit', async (t) => {
+  const note = 'part.csv: it does not fit\n'.repeat(1000)
+  const output = await fetchWithSmallLimit(t, { 'table.csv': 'a,b\n'.repeat(2 ** 18), 'swarm-left-behind.txt': note })
+  t.like(output, { missing: false })
 })
 
 /** The result's log.txt, if the first downloads of the log fail. */
