@@ -1,8 +1,8 @@
 """The lists of a backup in the job's storage. `node/files/storage/backup-list.ts` reads them too.
 
 `index/ATTEMPT/MEMBER` lists the files of one member. If members save together, the lead's list names objects with the
-lists of the others, so replacing it commits the whole backup. Releases up to 0.7.0 read only `lead`, `files` and
-`experiments`, whose entries each have one whole object. Format 2 adds the other keys.
+lists of the others, so replacing it commits the whole backup. A stored list may have some of its files under
+`experiments` and `parted`. In format 1, it has no other keys than `lead`, `files` and `experiments`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from _swarm_files import ray_results
-from _swarm_saving.groups import is_log
 from swarm import storage
 
 # A file: `by` (attempt and member), `size` and `mtime`, and a `link` or else `mode`, `crc`, and a `key` or `parts`.
@@ -22,14 +21,12 @@ Entry = dict[str, Any]
 Part = tuple[str, int, int]
 
 FORMAT = 2
-# Releases up to 0.7.0 save so many files.
-OLDER_MAX_FILES = 8_000
 # Workers that joined a running attempt have numbers from here on, see `node/files/storage/backup-list.ts`.
 FIRST_ADDED = 100_000
 # A requester that is there asks every few seconds.
 _AWAY_MS = 30_000
-# An older provider restores this link, and reports its result as incomplete, since the link leads nowhere.
-_NOTICE, _NOTICE_TARGET = "output/swarm-not-restored", "/saved files that only Swarm 0.8.0 or newer restores"
+# A link in stored lists, which stands for the files that a reader of format 1 could not restore.
+_NOTICE = "output/swarm-not-restored"
 
 
 @dataclass
@@ -69,23 +66,13 @@ def is_experiment(path: str) -> bool:
 
 
 def encode(listed: MemberList) -> bytes:
-    sections: dict[str, dict[str, Entry]] = {"files": {}, "experiments": {}, "parted": {}}
-    may_be_download = len(listed.files) > OLDER_MAX_FILES
-    for path, entry in listed.files.items():
-        sections["parted" if "parts" in entry else "experiments" if is_experiment(path) else "files"][path] = entry
-        if (
-            "parts" in entry
-            and not is_log(path)
-            and (len(entry["parts"]) > 1 or path.startswith("output/") or not may_be_download)
-        ):
-            sections["files"][_NOTICE] = {"by": entry["by"], "size": 0, "mtime": 0, "link": _NOTICE_TARGET}
     fields = {
         "joint": listed.is_joint,
         "deleted": listed.deleted,
         "replaced": listed.replaced,
         "leftOut": listed.left_out,
     }
-    whole = {"format": FORMAT, "lead": listed.is_lead, **sections, **fields, "others": listed.others}
+    whole = {"format": FORMAT, "lead": listed.is_lead, "files": listed.files, **fields, "others": listed.others}
     return json.dumps(whole, separators=(",", ":")).encode()
 
 

@@ -16,8 +16,6 @@ class Member(NamedTuple):
     # Its peer ID, if the members save together.
     peer: str = ""
     is_per_node: bool = False
-    # Whether no older provider is expected to restore the backup.
-    packs: bool = False
     # Whether training goes on without lost members.
     is_resilient: bool = False
 

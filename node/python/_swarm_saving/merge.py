@@ -50,7 +50,7 @@ def _versions(attempt: int, lists: Lists) -> dict[str, dict[int, Entry]]:
             if lists[number].is_joint:
                 is_current = version_of(path, entry) not in replaced
             else:
-                # Older members do not record what they have replaced.
+                # Lists of separate moments may disagree about what was replaced.
                 is_current = entry["by"][0] == attempt or (path not in written and path in lists[order[0]].files)
             if is_current:
                 versions.setdefault(path, {})[number] = entry

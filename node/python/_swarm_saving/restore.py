@@ -70,10 +70,13 @@ def _place(entry: Entry, target: str, get_pack: Callable[[str], bytes]) -> None:
 
 
 def _blocks(entry: Entry, get_pack: Callable[[str], bytes]) -> Iterator[bytes]:
-    for key, start, size in parts_of(entry):
+    parts = parts_of(entry)
+    for key, start, size in parts:
+        # The parts of a file that grew lie in many packs, which would be fetched again for each such file.
+        is_in_one_pack = len(parts) == 1 and key.endswith(PACK)
         for at in range(start, start + size, SMALL_BYTES):
             end = min(at + SMALL_BYTES, start + size)
-            yield get_pack(key)[at:end] if key.endswith(PACK) else storage.get(key, at, end)
+            yield get_pack(key)[at:end] if is_in_one_pack else storage.get(key, at, end)
 
 
 def describe(files: dict[str, Entry]) -> str:

@@ -29,7 +29,7 @@ from swarm import storage
 MAX_FILES = 200_000
 # The storage takes 20,000 objects, of all members and of two backups.
 _MAX_JOB_OBJECTS, _CHECKPOINT_OBJECTS = 9_000, 200
-# Each object takes round trips and disk syncs, so only the first small files get their own if there is a choice.
+# Each object takes round trips and disk syncs, so only the first small files get their own.
 _FEW_OBJECTS, _PACKED_BYTES = 200, 1 << 20
 # The shares of the storage below which a directory is tiny, above which it is bulky, and that lists may take.
 _TINY, _BULKY, _FOR_LISTS = 0.00002, 0.1, 0.01
@@ -62,8 +62,7 @@ def whole_of(path: str) -> str | None:
 class Room:
     def __init__(self, member: Member, uploads: Uploads, warn: Callable[[str], None]) -> None:
         self._max_bytes, self._uploads, self._warn = member.max_bytes, uploads, warn
-        self._max_objects = min(index.OLDER_MAX_FILES, _MAX_JOB_OBJECTS // member.size)
-        self._packs = member.packs
+        self._max_objects = _MAX_JOB_OBJECTS // member.size
         # When each batch that had no room is tried again.
         self._retry_at: dict[str, float] = {}
 
@@ -126,7 +125,7 @@ class Room:
             )
         batch_suffix = self._suffix_for(batch, len(new))
         for path in new:
-            # An older provider still finds a file of progress that is rewritten.
+            # A file that is rewritten keeps its own object. In packs, its old versions would stay with the other files.
             suffix = "" if batch_suffix == PACK and "key" in saved.get(path, {}) else batch_suffix
             try:
                 uploads.put(path, snapshot, prefixes[path], suffix)
@@ -141,7 +140,7 @@ class Room:
     def _suffix_for(self, batch: Batch, count: int) -> str:
         is_resumed_from = batch.rank == Rank.CHECKPOINT
         is_small = batch.size < _PACKED_BYTES * len(batch.paths)
-        max_objects = _FEW_OBJECTS if self._packs and is_small else self._max_objects
+        max_objects = _FEW_OBJECTS if is_small else self._max_objects
         if len(self._uploads.sizes) + count > max_objects + is_resumed_from * _CHECKPOINT_OBJECTS:
             return PACK
         is_spare = batch.rank == Rank.EXPERIMENT or (not is_resumed_from and batch.size > _BULKY * self._max_bytes)

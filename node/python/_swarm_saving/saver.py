@@ -263,7 +263,7 @@ class Saver:
         else:
             barrier.meet("stored", backup.offer(listed), _UPLOAD_WAIT_S)
             copies = max(barrier.meet("committed", 0, _UPLOAD_WAIT_S))
-            # Older providers read this copy of the list, and so does the requester if this worker is lost.
+            # The requester reads this copy of the list if this worker is lost.
             backup.commit(listed)
         if copies:
             self._on_saved(len(listed.files), copies)

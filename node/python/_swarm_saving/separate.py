@@ -1,4 +1,4 @@
-"""Keeps checkpoints whole if members save at separate moments: with older providers, and with `--sync local`."""
+"""Keeps checkpoints whole if members save at separate moments, as with `--sync local` and in backups of format 1."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The objects that hold one member's files in the job's storage.
 
-Usually a file has an object of its own, which older providers can restore too. A large file that grows gets one more
-for its new bytes. Small files share packs once there are many.
+Usually a file has an object of its own. A file that grows gets one more for its new bytes. Small files share packs once
+there are many.
 """
 
 from __future__ import annotations
@@ -26,6 +26,8 @@ from swarm import storage
 PACK, SPARE = "-pack", "-spare"
 # Beyond these numbers, small parts and packs are merged.
 _MAX_PARTS, _MAX_SMALL_PACKS = 32, 100
+# Sending so few bytes again costs less than keeping one more object.
+_WHOLE_BYTES = 64 << 10
 
 
 class Prefix(NamedTuple):
@@ -79,9 +81,6 @@ class Uploads:
         return self.marks.get(path) == mark and self._is_stored(self.entries[path])
 
     def _is_stored(self, entry: Entry) -> bool:
-        # An older lead deletes the objects of earlier attempts that it cannot see in any list.
-        if self._member.saves_separately and not all(key.startswith(self._own) for key, _, _ in entry.get("parts", [])):
-            return False
         return all(key in self.sizes and key not in self._stale for key, _, _ in parts_of(entry))
 
     def prefix_of(self, path: str, snapshot: Snapshot) -> Prefix:
@@ -90,9 +89,7 @@ class Uploads:
         base = self._by_time.get((mark.size, mark.mtime_ns)) or self.entries.get(path)
         if base is None or "crc" not in base or path in snapshot.links or not self._is_stored(base):
             return nothing
-        if mark.size != base["size"] and mark.size <= max(base["size"], SMALL_BYTES):
-            return nothing
-        if mark.size > base["size"] and not self._is_stored({"parts": parts_of(base)}):
+        if mark.size != base["size"] and mark.size <= max(base["size"], _WHOLE_BYTES):
             return nothing
         parts, size = list(parts_of(base)), base["size"]
         if len(parts) >= _MAX_PARTS and mark.size > size:

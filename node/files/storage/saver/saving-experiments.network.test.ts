@@ -38,9 +38,8 @@ print(two.read(f"{RUN}/state.json"), *files_of(two))
 one.after(10)
 three = restarted(3)
 print(three.read(f"{RUN}/state.json"), *files_of(three))
-print(json.loads(storage.get("index/1/0"))["files"])
 `
-  t.deepEqual(await linesOf(t, program), ['1 checkpoint_1/model state.json', '2 checkpoint_2/model state.json', '{}'])
+  t.deepEqual(await linesOf(t, program), ['1 checkpoint_1/model state.json', '2 checkpoint_2/model state.json'])
 })
 
 test('a checkpoint or a state that is being written is not saved', async (t) => {

@@ -1,4 +1,4 @@
-/** Checkpoints of members that save at separate moments, as with older providers. */
+/** Checkpoints of members that save at separate moments, as with `--sync local`. */
 import test from 'ava'
 import { run } from './_saver.ts'
 

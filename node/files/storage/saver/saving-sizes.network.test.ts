@@ -7,10 +7,11 @@ import { JOB, openGang } from '../_gang.ts'
 import { run, runOn } from './_saver.ts'
 import { unpackBackup } from '../backup-result.ts'
 
-test('a large file that grows by a line costs a line, and one that is renamed nothing', async (t) => {
-  const program = `
+for (const kib of [100, 17 * 1024])
+  test(`a file of ${kib} KiB that grows by a line costs a line, and one that is renamed nothing`, async (t) => {
+    const program = `
 one = Member("one")
-rows = one.open("rows.jsonl", "a", "x" * (17 << 20))
+rows = one.open("rows.jsonl", "a", "x" * (${kib} << 10))
 one.rest()
 def cost(change):
     before = one.backup.uploads.sent_bytes
@@ -20,10 +21,9 @@ def cost(change):
 costs = [cost(lambda: print(f"{n:09}", file=rows, flush=True)) for n in range(40)]
 print(costs[0], max(costs) <= 400, len(one.saved["work/rows.jsonl"]["parts"]) <= 32)
 print(cost(lambda: os.rename(rows.name, rows.name + "2")))
-print(Member("two", attempt=2).read("rows.jsonl2") == one.read("rows.jsonl2"))
-print(*json.loads(storage.get("index/1/0"))["files"])`
-  t.deepEqual(await run(t, program, 1e8), ['10 True True', '0', 'True', 'output/swarm-not-restored'])
-})
+print(Member("two", attempt=2).read("rows.jsonl2") == one.read("rows.jsonl2"))`
+    t.deepEqual(await run(t, program, 1e8), ['10 True True', '0', 'True'])
+  })
 
 test('a large file that is rewritten during each upload is saved from a copy', async (t) => {
   const program = `
@@ -41,7 +41,7 @@ print(*set(Member("two", attempt=2).read("model")))`
   t.deepEqual(await run(t, program, 1e8), ['[]', 'b'])
 })
 
-test('50,000 small outputs are saved, and an older provider still finds the checkpoint', async (t) => {
+test('50,000 small outputs are saved with the checkpoint', async (t) => {
   const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
   const count = 50_000
   const program = `
@@ -51,16 +51,17 @@ one.write("model.pt")
 one.moments.phase = Phase.EXITED
 one.after(1)
 two = Member("two", attempt=2)
-print(sum(two.read(f"out/{n}") == str(n) for n in range(${count})), *json.loads(storage.get("index/1/0"))["files"])
+print(sum(two.read(f"out/{n}") == str(n) for n in range(${count})), two.read("model.pt") == one.read("model.pt"))
 shutil.rmtree(one.root)
 shutil.rmtree(two.root)`
-  t.deepEqual(await runOn(t, member!, program), [`${count} work/model.pt`])
+  t.deepEqual(await runOn(t, member!, program), [`${count} True`])
 })
 
 test('files in packs and in parts become the result of a job that cannot restart', async (t) => {
   const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
   const program = `
-index.OLDER_MAX_FILES = 0
+from _swarm_saving import room
+room._FEW_OBJECTS = 0
 one = Member("one")
 for name in "", "a", "bb": one.write(f"out/{name}.txt", name)
 rows = one.open("rows", "a", "x" * (17 << 20))
@@ -117,12 +118,26 @@ print(two.note())`
   t.deepEqual(await run(t, program), ['work/checkpoint-1', '{}'])
 })
 
-test('small files share an object, unless an older provider may have to restore them', async (t) => {
+test('many small files share an object', async (t) => {
   const program = `
-for packs in True, False:
-    one = Member("one", packs=packs)
-    for n in range(201): one.write(f"out/{n}")
-    one.rest()
-    print(len(one.backup.listed.keys()), "output/swarm-not-restored" in json.loads(storage.get("index/1/0"))["files"])`
-  t.deepEqual(await run(t, program), ['1 True', '201 False'])
+one = Member("one")
+for n in range(201): one.write(f"out/{n}")
+one.rest()
+print(len(one.backup.listed.keys()))`
+  t.deepEqual(await run(t, program), ['1'])
+})
+
+test('many growing files are restored whole from parts in shared objects', async (t) => {
+  const program = `
+one = Member("one")
+files = [one.open(f"out/{n}.csv", "a", "x" * 70_000) for n in range(201)]
+one.rest()
+before = one.backup.uploads.sent_bytes
+for line in range(3):
+    for n, file in enumerate(files): print(f"{n:04},{line:04}", file=file, flush=True)
+    one.after(1)
+print(one.backup.uploads.sent_bytes - before)
+two = Member("two", attempt=2)
+print(sum(two.read(f"out/{n}.csv") == one.read(f"out/{n}.csv") for n in range(201)))`
+  t.deepEqual(await run(t, program, 1e8), [String(201 * 3 * 10), '201'])
 })
