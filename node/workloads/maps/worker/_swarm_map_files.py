@@ -10,21 +10,9 @@ import time
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
-try:
-    from _swarm_files.changes import changed
-except ImportError:
-
-    def changed(*_: Any) -> Any:  # type: ignore[misc]
-        return ()
-
-
-try:
-    from _swarm_files.prepared import mark_of as prepared_mark
-except ImportError:
-
-    def prepared_mark(path: str) -> list[int] | None:
-        return None
-
+from _swarm_files import image, outside
+from _swarm_files.changes import changed, is_cache
+from _swarm_files.prepared import mark_of as prepared_mark
 
 LAYER = "/changes"
 # As many as the result of a job may have.
@@ -219,8 +207,6 @@ class Workspace:
 
     def _name_left_behind(self, warnings: list[str]) -> None:
         if self._workdir and not self._has_named_outside:
-            from _swarm_files import image
-
             paths = (f"/{name}" for name, _ in image.changed(self._workdir, "/", root=""))
             outside = sorted(path for path in paths if not path.startswith(os.path.join(self._workdir, "")))
             if outside:
@@ -243,7 +229,7 @@ class Workspace:
         if empty and not self._has_named_folders:
             self._has_named_folders = True
             warnings.append(f"empty directories are not returned, such as {', '.join(empty[:MAX_NAMED])}")
-        caches = [name for name, path in made if _is_cache(path) and not path.startswith(f"{self._output}/")]
+        caches = [name for name, path in made if is_cache(path) and not path.startswith(f"{self._output}/")]
         if caches and not self._has_named_caches:
             self._has_named_caches = True
             warnings.append(
@@ -251,10 +237,6 @@ class Workspace:
             )
 
     def _in_home_and_tmp(self) -> list[str]:
-        try:
-            from _swarm_files import outside
-        except ImportError:
-            return []
         # In an image, /tmp has files of its own. Outside of a sandbox, both folders are the host's.
         if self._workdir or self._output != os.path.realpath(outside.OUTPUT):
             return []
@@ -342,11 +324,6 @@ def _is_unchanged(path: str, before: os.stat_result | None) -> bool:
         return False
     now = os.lstat(path)
     return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
-
-
-def _is_cache(folder: str) -> bool:
-    """Providers of 0.3.0 have no `changes.is_cache`."""
-    return os.path.basename(folder) == ".cache" or os.path.isfile(os.path.join(folder, "CACHEDIR.TAG"))
 
 
 def _is_empty(folder: str) -> bool:

@@ -12,27 +12,15 @@ import threading
 from typing import BinaryIO, Callable
 
 MAX_LOG = 64 << 10
-# Programs print into the job's log up to this size. Providers up to 0.6.0 end a job at 64 MiB of log.
-MAX_ECHO = 16 << 20
 # At least the capacity of a pipe, so that one read empties it.
 PIPE_BYTES = 1 << 20
 
 
-class JobLog:
-    """The worker's own standard error, which `swarm job logs` shows."""
-
-    def __init__(self) -> None:
-        self._left = MAX_ECHO
-
-    def write(self, data: bytes) -> None:
-        if self._left <= 0:
-            return
-        self._left -= len(data)
-        if self._left <= 0:
-            data += b"\nswarm: the log is full. From here on, only the logs of failed pieces are kept.\n"
-        with contextlib.suppress(OSError):
-            while data:
-                data = data[os.write(2, data) :]
+def _echo(data: bytes) -> None:
+    """Writes to the worker's own standard error, which `swarm job logs` shows."""
+    with contextlib.suppress(OSError):
+        while data:
+            data = data[os.write(2, data) :]
 
 
 class Program:
@@ -44,7 +32,6 @@ class Program:
         env: dict[str, str],
         stdin: BinaryIO,
         output: str,
-        job_log: JobLog,
         on_exit: Callable[[], None],
     ) -> None:
         """`output` is the file for its standard output. Raises OSError if it cannot be started."""
@@ -58,7 +45,6 @@ class Program:
         for pipe in self._pipes:
             os.set_blocking(pipe, False)
         self._output = output
-        self._job_log = job_log
         self._log = b""
         self._lock = threading.Lock()
         self._is_closed = threading.Event()
@@ -108,7 +94,7 @@ class Program:
 
     def _add_to_log(self, data: bytes) -> None:
         self._log = (self._log + data)[-MAX_LOG:]
-        self._job_log.write(data)
+        _echo(data)
 
     def begin_loop(self) -> None:
         """Moves what it has printed so far to the log."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from _swarm_map_files import Workspace
-from _swarm_map_program import JobLog, Program
+from _swarm_map_program import Program
 
 # How long background processes may go on after their program.
 BACKGROUND_S = 5
@@ -48,7 +48,6 @@ class Runner:
         """`address` is where programs ask for pieces."""
         self._work, self._workspace, self._env, self._address = work, workspace, env, address
         self._changed = threading.Condition()
-        self._job_log = JobLog()
         self._program: Program | None = None
         self._turn: Turn | None = None
         self._starts = 0
@@ -159,7 +158,7 @@ class Runner:
         with open(source, "rb") as stdin:
             # In an image, the worker has started without the ENTRYPOINT, which is for the pieces.
             command = [*json.loads(env.pop("SWARM_ENTRYPOINT", "[]")), *piece["command"]]
-            return Program(command, env, stdin, os.path.join(turn.folder, "out"), self._job_log, self._notify)
+            return Program(command, env, stdin, os.path.join(turn.folder, "out"), self._notify)
 
     def _notify(self) -> None:
         with self._changed:

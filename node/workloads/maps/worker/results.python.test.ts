@@ -10,6 +10,7 @@ import { CHANGES_NOTE } from '../../../lease/environment/layer-names.ts'
 import { setUp } from '../_maps.ts'
 
 const PYTHON = ['python3', 'main.py']
+const WORKER_PATH = `${import.meta.dirname}:${join(import.meta.dirname, '../../../python')}`
 
 /** The contents of all returned files with this name. */
 function contents(output: string, name: string): Buffer[] {
@@ -215,11 +216,25 @@ collect(10_050)
 files.MAX_FILES = 2
 collect(3)
 `
-  const env = { PYTHONPATH: import.meta.dirname, PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { PYTHONPATH: WORKER_PATH, PYTHONDONTWRITEBYTECODE: '1' }
   const { stdout, stderr } = await execa('python3', ['-c', program], { cwd: dir, env, reject: false })
   t.is(stdout, '10050')
   t.regex(stderr, /it wrote 3 files, and the limit is 2/)
   t.deepEqual(readdirSync(join(dir, 'output')), [])
+})
+
+test("all that a program prints reaches its job's log, however much it is", async (t) => {
+  const program = `
+import threading
+from _swarm_map_program import Program
+ended = threading.Event()
+line = "head -c 20000000 /dev/zero >&2; echo end >&2"
+program = Program(["sh", "-c", line], {"PATH": "/usr/bin:/bin"}, open("/dev/null", "rb"), "/dev/null", ended.set)
+assert ended.wait(60) and program.close(60)
+`
+  const env = { PYTHONPATH: WORKER_PATH, PYTHONDONTWRITEBYTECODE: '1' }
+  const { stderr } = await execa('python3', ['-c', program], { env })
+  t.deepEqual([stderr.length, stderr.slice(-3)], [20_000_003, 'end'])
 })
 
 test('files of the program that are named like modules of Python do not break the worker', async (t) => {
