@@ -73,10 +73,7 @@ def main(launcher: str, port: str, host: str, *words: str) -> int:
             connection.settimeout(None)
             return run(connection, portable(" ".join(words)))
         except ConnectionRefusedError:
-            return fail(
-                f"the provider at {host} cannot start MPI processes. It needs a Swarm release newer than 0.3.0, "
-                "and more than a process sandbox"
-            )
+            return fail(f"the provider at {host} cannot start MPI processes. It needs more than a process sandbox")
         except socket.gaierror:
             return fail(f"{host} is not a member of this job. Remove the host list from mpirun, or use rank0, rank1, ...")
         except OSError as error:

@@ -1,8 +1,7 @@
-"""What is uploaded with a function that `swarm` runs in a job, so that any version of Swarm will do there.
+"""What is uploaded with a function that `swarm` runs in a job, so that both sides pickle alike.
 
-In a job, the provider's `swarm` imports this package from the upload, so the two can be of different releases. That of 0.3.0 needs
-`cloudpickle`, `pickling.itself`, `pickling.is_by_value`, and `RAISED` and `RESULT` of `__main__`. Older uploads
-lack the constants below, so `swarm` must not read them when it is imported.
+In a job, the provider's `swarm` imports this package from the upload. A stored upload may lack the constants below, so `swarm`
+must not read them when it is imported.
 """
 
 LARGE = "call.pickle"

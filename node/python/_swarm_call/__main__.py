@@ -2,8 +2,6 @@
 
 `python -m _swarm_call` gets the function in the variable SWARM_CALL, or in a file beside this one if it is large. What it returns
 or raises goes to a file in $SWARM_OUTPUT, or into the results of the pieces.
-
-Older releases of `swarm` import this module in jobs that have no cloudpickle, so `pickling` is imported where it is used.
 """
 
 from __future__ import annotations
@@ -11,7 +9,6 @@ from __future__ import annotations
 import base64
 import contextlib
 import functools
-import importlib.util
 import inspect
 import os
 import pathlib
@@ -20,16 +17,13 @@ import traceback
 import zlib
 from typing import Any, Callable
 
-from _swarm_call import LARGE, RAISED, RESULT
+from _swarm_call import LARGE, RAISED, RESULT, pickling
 
 
 def main() -> int:
-    from _swarm_call import pickling
-
     call = _given()
     # Python finds the project's modules where the program found them that has made the call.
     sys.path[:0] = [os.path.normpath(os.path.join(pickling.WORK, path)) for path in call["paths"]]
-    _complete_swarm()
     if call["pieces"]:
         _do_pieces(call)
         return 0
@@ -48,8 +42,6 @@ def main() -> int:
 
 def outcome(work: Callable[[], Any]) -> dict[str, Any]:
     """What a function returns as `value`, or what it raises as `error`, pickled by itself, with the text of its `traceback`."""
-    from _swarm_call import pickling
-
     try:
         return {"value": _packed(work())}
     except BaseException as error:
@@ -67,8 +59,6 @@ def outcome(work: Callable[[], Any]) -> dict[str, Any]:
 
 
 def _packed(value: Any) -> bytes:
-    from _swarm_call import pickling
-
     try:
         return pickling.result(value)
     except Exception as error:
@@ -76,8 +66,6 @@ def _packed(value: Any) -> bytes:
 
 
 def _given() -> dict[str, Any]:
-    from _swarm_call import pickling
-
     text = os.environ.pop("SWARM_CALL", None)
     if text is None:
         data = pathlib.Path(__file__).with_name(LARGE).read_bytes()
@@ -112,7 +100,7 @@ def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..
 
 def _do_pieces(call: dict[str, Any]) -> None:
     import swarm
-    from _swarm_call import effects, fingerprints, pickling
+    from _swarm_call import effects, fingerprints
 
     # The standard output is that of the pieces.
     os.dup2(2, 1)
@@ -155,15 +143,6 @@ def _do_pieces(call: dict[str, Any]) -> None:
         items = piece.lines if piece.path is None else [pickling.input_file(piece.path, call["files"][piece.number - 1])]
         ended = [end(item, at == len(items)) for at, item in enumerate(items, 1)]
         piece.done(f"{piece.number} {base64.b64encode(pickling.result(ended)).decode()}")
-
-
-def _complete_swarm() -> None:
-    """Modules of the project may use `@swarm.job`, which providers with an older version of Swarm do not have."""
-    import swarm
-
-    if importlib.util.find_spec("swarm._client") is None:
-        old: Any = swarm
-        old.job = lambda function=None, **_: function or (lambda given: given)
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 from . import classes, exceptions, library, reducers, state
 from .library import cloudpickle
 
-# Where a call has its working directory, and where this job has it. Older providers have no `_swarm_root`.
+# Where a call has its working directory, and where this job has it.
 _SENT_WORK = "/work"
 WORK = os.environ.get("SWARM_ROOT", "") + _SENT_WORK
 _MAGIC = importlib.util.MAGIC_NUMBER

@@ -61,7 +61,7 @@ class ResultTar:
             os.close(fd)
 
     def finish(self, trailer: bytes = b"") -> None:
-        """Writes the notes and the end of the archive. Older requesters ignore a trailer, but would keep another note."""
+        """Writes the notes and the end of the archive. The trailer is for the requester's node, and is no file."""
         for name, content in self._notes.files():
             entry = tarfile.TarInfo(name)
             entry.size = len(content)
@@ -101,7 +101,7 @@ class ResultTar:
         entry.pax_headers = {"mtime": f"{seconds}.{nanoseconds:09d}"}
         raw = os.fsencode(name)
         if b"\n" in raw or raw.decode("utf-8", "replace").encode() != raw:
-            # Requesters of older versions cannot read such a name, and take the plain one.
+            # A reader that cannot use such a name takes the plain one.
             entry.pax_headers = {**entry.pax_headers, "path": name}
             plain = re.sub(rb"[^A-Za-z0-9._/ +=@~-]", lambda match: b"%%%02X" % match[0][0], raw).decode()
             entry.name = plain if len(plain) < 100 else f"{plain[:80]}~{self._entries}"

@@ -32,9 +32,6 @@ from .mesh import Mesh
 from .summary import Summary
 from .waiting import wait
 
-# A rank still has a model. Swarm 0.4.0 splits it into pieces by its present devices, so then all ranks must.
-_ALIVE, _ALIVE_IN_0_4 = 2, 1
-
 
 class Training:
     def __init__(self, mesh: Mesh, summary: Summary) -> None:
@@ -122,10 +119,8 @@ class Training:
         gc.collect()
         for model, module in zip(self.models, modules):
             model.module = module()
-        alive = self._setup.gather(bytes(0 if each.module is None else _ALIVE for each in self.models)).values()
+        alive = self._setup.gather(bytes(each.module is not None for each in self.models)).values()
         self.models = [each for index, each in enumerate(self.models) if all(part[index] for part in alive)]
-        for model in self.models if any(_ALIVE_IN_0_4 in part for part in alive) else ():
-            model.devices = {each: each.device for each in model.devices}
 
     def align_positions(self) -> None:
         """For a line that all ranks reach, possibly after different numbers of steps."""

@@ -12,7 +12,7 @@ from swarm._client import node
 def send_token() -> None:
     token, hub = _token(), os.environ.get("HF_ENDPOINT", "").strip().rstrip("/")
     # A public model needs no token, and the node reports a gated one.
-    with contextlib.suppress(LookupError, ValueError):
+    with contextlib.suppress(ValueError):
         if token and all("!" <= character <= "~" for character in token):
             node.ask("PUT", "data/hub-token", {"token": token, **({"hub": hub} if hub else {})})
 

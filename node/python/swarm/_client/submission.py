@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import difflib
 import os
 import re
@@ -128,11 +127,9 @@ def _warn_of_strangers(fields: Mapping[str, Any]) -> None:
         return
     data = [{"name": name} if path is None else {"name": name, "path": _address(path)} for name, path in sets.items()]
     job = {"variables": variables, "data": data}
-    # Nodes up to 0.3.0 have no such route. They reject `only` and `forget`.
-    with contextlib.suppress(LookupError):
-        warning = node.ask("POST", "privacy/check", {"jobs": [job], "callerOnly": caller_only}).get("warning")
-        if warning:
-            notices.say([f'{warning}; choose with only="mine", "friends" or "anyone", or for all jobs with `swarm only`'])
+    warning = node.ask("POST", "privacy/check", {"jobs": [job], "callerOnly": caller_only}).get("warning")
+    if warning:
+        notices.say([f'{warning}; choose with only="mine", "friends" or "anyone", or for all jobs with `swarm only`'])
 
 
 def _address(path: str | os.PathLike[str]) -> str:

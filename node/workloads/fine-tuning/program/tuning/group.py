@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import time
@@ -95,8 +94,7 @@ class Group:
 
 
 def _watch_for_hangs() -> None:
-    # Providers before Swarm 0.6.0 lack this module.
-    with contextlib.suppress(ModuleNotFoundError):
-        from _swarm_watchdog import watch_thread
+    # Only a job's sandbox has this module.
+    from _swarm_watchdog import watch_thread
 
-        watch_thread(lambda stack: any(call.startswith(WAITING_MODULES) for call in stack))
+    watch_thread(lambda stack: any(call.startswith(WAITING_MODULES) for call in stack))

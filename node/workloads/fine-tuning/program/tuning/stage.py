@@ -10,7 +10,6 @@ import json
 import os
 import sys
 from collections.abc import Callable
-from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -41,7 +40,6 @@ class Stage:
         self.dtype = torch.bfloat16 if has_gpu else torch.float32
         self._bits = bits
         self._received: torch.Tensor | None = None
-        self._group = group
         self.model = self._load_layers(group) if group.is_split else self._load_whole()
         self.config = self.model.config.get_text_config()
         self.config.use_cache = False
@@ -51,11 +49,6 @@ class Stage:
             # On such CPUs, the first validation would repack the weights into a format that is only for inference.
             for module in self.model.modules():
                 module.support_avx512bf16_for_cpu = False
-
-    @cached_property
-    def tokenizer(self) -> Any:
-        """For edited copies of the `finetune.py` of Swarm 0.5.0."""
-        return load_tokenizer(self._group)[0]
 
     def forward(self, batch: MicroBatch, received: torch.Tensor | None) -> torch.Tensor:
         """Returns the logits on the last stage, and otherwise the activations for the next."""

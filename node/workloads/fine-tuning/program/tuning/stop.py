@@ -13,7 +13,7 @@ import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-# With 143, a 0.5.0 node would assume that the signal killed the program, and not back up its last files.
+# Not 143, which would look as if the signal had killed the program before it saved.
 EXIT_CODE = os.EX_TEMPFAIL
 AGREEMENT_S = 1  # Several round trips between members.
 
