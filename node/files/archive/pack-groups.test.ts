@@ -23,7 +23,7 @@ function bytesFrom(seed: string, outputLength: number): Buffer {
   return createHash('shake128', { outputLength }).update(seed).digest()
 }
 
-test('segments are one zstd frame with the plain tar stream, as release 0.3.0 needs it', async (t) => {
+test('segments are one zstd frame with the plain tar stream', async (t) => {
   const { dir, into } = folders(t)
   const seed = randomUUID()
   t.log(seed)

@@ -1,6 +1,6 @@
 /**
  * Joins independently compressed segments into one zstd frame (RFC 8878), so that an edit changes only a few bytes of
- * an archive. It has to be one frame, because release 0.3.0 ignores everything after the first.
+ * an archive.
  *
  * The blocks of one frame can be appended to any other blocks, except that they expect the three "repeat offsets" to be
  * 1, 4 and 8 (section 3.1.1.5). `RESET` restores these offsets by copying zeros, so a segment can begin wherever a tar

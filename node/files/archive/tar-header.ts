@@ -32,8 +32,8 @@ export interface TarHeader {
   /** The permission bits. */
   mode: number
   /**
-   * The modification time in seconds, only from an extended header. Release 0.3.0 wrote a dummy time in the regular
-   * header.
+   * The modification time in seconds, only from an extended header. The regular header of a stored archive may
+   * have a dummy time.
    */
   mtime?: number
   /** The comment of an extended header. */

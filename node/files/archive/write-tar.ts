@@ -171,7 +171,7 @@ export function changeWarning(before: Stats, packedBytes: number, after: Stats):
 /**
  * Encodes a pax extended header followed by the regular header. The pax header has the mtime in microseconds, because
  * whole seconds cannot show which of two files is newer, and non-UTF-8 names as raw bytes. Readers without support for
- * those, such as older Swarm versions, use the sanitized names in the regular header.
+ * those use the sanitized names in the regular header.
  */
 function encodeHeaders(data: EntryData, { mtimeMs }: Stats): Buffer {
   const { path, linkpath } = data

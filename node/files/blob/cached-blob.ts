@@ -22,9 +22,9 @@ const SAVE_INTERVAL_MS = 1_000
 /** The length of the boot ID at the start of the `have` file. */
 const BOOT_ID_BYTES = 40
 /**
- * Appended to the boot ID. Release 0.4.0 wrote no version, and could record a truncated object (a file from an object
- * store, which has no digest) as complete. Its records are treated as if from another boot: chunks with digests are
- * verified, and objects are downloaded again.
+ * Appended to the boot ID. A record without it may list a truncated object (a file from an object store, which has no
+ * digest) as complete. It is treated as if from another boot: chunks with digests are verified, and objects are
+ * downloaded again.
  */
 const RECORD_VERSION = '/2'
 /**

@@ -36,7 +36,7 @@ const REFUSAL_CODES: readonly BlobErrorCode[] = ['refused', 'gone', 'busy', 'cha
 /**
  * The kind of blob requested, which determines how the request is authorized: `work` for a job's archive, `blob` for an
  * output or log, `data` for a dataset, `wheel` for a package of its environment, `kept` for the result of an earlier
- * job. Versions before 0.3.0 do not support `kept`.
+ * job.
  */
 export const BlobKind = { work: 'work', blob: 'blob', data: 'data', wheel: 'wheel', kept: 'kept' } as const
 export type BlobKind = (typeof BlobKind)[keyof typeof BlobKind]

@@ -202,7 +202,7 @@ test('a file whose size its hub does not list is not pinned cut off or compresse
   }
 })
 
-test('providers of release 0.4.0 recognize the ETag of an object, unless they would cut it off', async (t) => {
+test('a listing has the ETag of an object, with a mark if the store decompresses it', async (t) => {
   for (const gzip of ['stored', 'transcoded'] as const) {
     const { hold } = await setUp(t, { gzip }, SMALL)
     const { files } = await (await hold('s3://lab/d/')).manifest()
@@ -210,7 +210,7 @@ test('providers of release 0.4.0 recognize the ETag of an object, unless they wo
   }
 })
 
-test('an object that release 0.4.0 cached is downloaded again, once', async (t) => {
+test('an object whose record has no version is downloaded again, once', async (t) => {
   const { dir, hold } = await setUp(t, { gzip: 'transcoded' }, SMALL)
   const holding = await hold('s3://lab/d/')
   await arrive(holding, dir, [])

@@ -26,9 +26,8 @@ export function etagOf(text = ''): string {
 }
 
 /**
- * Appended to the listed ETags of a store that decompresses objects on the fly. Providers of release 0.4.0 would
- * truncate such objects. With this suffix, neither the store's response nor their cached copy matches, so they fall
- * back to the requester.
+ * Appended to the listed ETags of a store that decompresses objects on the fly. It is part of the listing's digest,
+ * which reruns compare.
  */
 export const TRANSCODED_MARK = '~'
 

@@ -22,10 +22,7 @@ const KEPT_RESULT_SCHEMA = z.object({
   untilAt: COUNT,
   /** The provider's network addresses. */
   addrs: z.array(z.string().max(512)).max(64),
-  /**
-   * Warnings about result entries that the manifest cannot represent, see `leftOutOfResult`. Providers that run version
-   * 0.3.0 omit this.
-   */
+  /** Warnings about result entries that the manifest cannot represent, see `leftOutOfResult`. Absent if not recorded. */
   leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
 })
 export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>

@@ -107,7 +107,7 @@ test('the result of an earlier job comes from its provider, and from this disk o
   const sets = new OwnSets({ library, keptSource: () => provider, dataOf: () => data })
   const data: JobData[] = await sets.resolve([{ name: 'prep', from: JOB, kept, path: join(dir, 'copy') }])
   t.like(data[0], { root: `job:${JOB}`, sizeBytes: 300, keptBy: [{ peer: 'alice', addrs: ['/a'] }] })
-  // Providers of older versions ask this node, which passes the chunks on.
+  // Providers that cannot reach the holder ask this node, which passes the chunks on.
   const later = new OwnSets({ library, keptSource: () => provider, dataOf: () => data })
   t.deepEqual(await (await later.holding(JOB, digest))!.read(0), blob.chunks[0])
 

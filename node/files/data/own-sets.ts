@@ -257,10 +257,7 @@ export class OwnSets {
     this.#pruning = library.prune(new Set([...needed, ...openKeys])).catch(() => {})
   }
 
-  /**
-   * Reopens a dataset after a restart. Jobs from older versions have no saved manifest, so their folder must be
-   * unchanged.
-   */
+  /** Reopens a dataset after a restart. Without a saved manifest, its folder must be unchanged. */
   async #reopen({ name, root, copy, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<ServedBlob> {
     const { library, keptSource, buckets, copies } = this.#options
     const copied = await copies?.open(copy)

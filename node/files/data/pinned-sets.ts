@@ -41,7 +41,7 @@ export class PinnedSets {
       if (file !== undefined) throw changedError(file)
       return await this.#library.openFromManifest(root, pinned)
     }
-    // The manifest may be missing: 0.5.0 stored only the digest for maps and pipelines, and old manifests are evicted.
+    // The manifest may have been evicted, or never stored.
     const set = await this.#library.hash(root, isResult, except)
     if (set.sealed.digest !== digest) throw changedError(root)
     return set

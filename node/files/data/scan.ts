@@ -25,8 +25,8 @@ export interface FileStamp {
   sizeBytes: number
   mtimeNs: string
   /**
-   * The time of the last content or inode change. Unlike `mtimeNs`, programs cannot reset it. Absent in records from
-   * older versions, whose files count as changed.
+   * The time of the last content or inode change. Unlike `mtimeNs`, programs cannot reset it. A file whose record
+   * lacks it counts as changed.
    */
   ctimeNs?: string
   inode: string

@@ -51,10 +51,7 @@ export async function findLogin(
   return undefined
 }
 
-/**
- * Serializes a login. The `helper-` prefix makes 0.3.0 nodes reject a helper's secret, which they would otherwise store
- * on disk.
- */
+/** Serializes a login. The `helper-` prefix tells the node not to store the secret on disk. */
 export function loginText(login: Login): string {
   const [kind, text] =
     'identityToken' in login ? ['identity', login.identityToken] : ['basic', `${login.username}:${login.password}`]

@@ -5,7 +5,6 @@
 import type { ArrivingSet } from '../data/arriving-set.ts'
 import { parsePinned } from '../models/address.ts'
 import type { Repository } from '../models/hub-client.ts'
-import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import type { RequesterHubRequest } from '../transfer/wire.ts'
 import { cachedModelText } from '../../core/text/cached-model.ts'
 import { Semaphore } from '../../core/semaphore.ts'
@@ -146,14 +145,7 @@ export class Catalog {
 
   async #retryRequester<T>(sendRequest: () => Promise<T>): Promise<T> {
     const { signal, patienceMs } = this.#options
-    const attempt = async (): Promise<T> =>
-      await sendRequest().catch((error: unknown) => {
-        const isRequesterOutdated = error instanceof TransferError && error.code === TransferErrorCode.badRequest
-        throw isRequesterOutdated
-          ? new HubFailure('the node that submitted the job is too old: update Swarm there')
-          : error
-      })
-    return await retrying({ signal, patienceMs: REQUESTER_RETRY_FACTOR * patienceMs }, attempt).catch(
+    return await retrying({ signal, patienceMs: REQUESTER_RETRY_FACTOR * patienceMs }, sendRequest).catch(
       (error: Error) => {
         if (error instanceof HubFailure) throw error
         throw new HubFailure(`your node did not resolve it: keep it online, and run the job again (${error.message})`)

@@ -182,18 +182,14 @@ test.serial('a long poll replaces the requests until a change, which is copied a
   t.true(polls[2]?.signal.aborted, "the job's end does not wait for the poll")
 })
 
-for (const [what, code, pollCount] of [
-  ['a provider without long polls is asked at each interval', TransferErrorCode.badRequest, 1],
-  ['a long poll that was cut is followed by a request, and tried again', TransferErrorCode.cut, 2]
-] as const)
-  test.serial(what, async (t) => {
-    const { polls, pass, put, kept } = await withLongPoll(t)
-    await put('swarm-trial/checkpoint', 'one')
-    polls[0]?.reject(new TransferError(code, 'no'))
-    await pass(5)
-    t.like(await kept(), { text: 'one' })
-    t.is(polls.length, pollCount)
-  })
+test.serial('a long poll that was cut is followed by a request, and tried again', async (t) => {
+  const { polls, pass, put, kept } = await withLongPoll(t)
+  await put('swarm-trial/checkpoint', 'one')
+  polls[0]?.reject(new TransferError(TransferErrorCode.cut, 'no'))
+  await pass(5)
+  t.like(await kept(), { text: 'one' })
+  t.is(polls.length, 2)
+})
 
 test('other jobs are not copied, and a job that stores nothing is asked less and less often', async (t) => {
   const { copies, asked, progress } = await setUp(t)

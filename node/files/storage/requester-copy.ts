@@ -6,7 +6,6 @@
 import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
-import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
 import { restoreStorage } from './restore.ts'
 import { PROGRAM_STORAGE, type StorageSpec } from './room.ts'
@@ -106,10 +105,9 @@ export class RequesterCopies {
   }
 
   #onRunning(job: JobId, event: LogEvent): void {
-    const { copyEveryMs = COPY_EVERY_MS, onlyProvider } = this.#options
+    const { copyEveryMs = COPY_EVERY_MS, onlyProvider, awaitChange } = this.#options
     const peer = onlyProvider(job)
     const polling = new AbortController()
-    let { awaitChange } = this.#options
     let isWaiting = false
     const copyPeriodically = async (): Promise<void> => {
       if (isWaiting) return
@@ -117,11 +115,7 @@ export class RequesterCopies {
       if (awaitChange !== undefined && peer !== undefined && state?.idleVersion !== undefined) {
         isWaiting = true
         const request = { job, attempt: event.attempt ?? 1, seen: state.idleVersion }
-        const hasChanged = await awaitChange(peer, request, polling.signal).catch((error: unknown) => {
-          // Providers up to 0.7.0 have no long poll.
-          if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) awaitChange = undefined
-          return true
-        })
+        const hasChanged = await awaitChange(peer, request, polling.signal).catch(() => true)
         isWaiting = false
         if (polling.signal.aborted || (!hasChanged && (state.isEmpty || this.#isFresh(state)))) return
       }

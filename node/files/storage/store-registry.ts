@@ -19,7 +19,7 @@ export interface StoreMetadata {
   retentionMs: number
   /** When a lease last had it open, in epoch ms. */
   usedAt: number
-  /** The size when it was closed. Absent while it is open, and in metadata from older versions. */
+  /** The size when it was closed. Absent while it is open, or if it was not recorded. */
   bytes?: number
 }
 

@@ -131,13 +131,12 @@ export class TransferClient {
     scope: Pick<BlobRequest, 'job' | 'attempt'>,
     wheels: readonly Digest[],
     members: readonly PeerId[],
-    signal: AbortSignal,
-    onOutdatedMember?: (member: PeerId) => void
+    signal: AbortSignal
   ): Promise<Map<Digest, PeerId[]>> {
     const sources = members.map(
       (peer) => new StreamSource({ peer, scope: { ...scope, kind: 'wheel' }, open: this.#openBlobStream })
     )
-    return await findWheels(sources, wheels, signal, onOutdatedMember)
+    return await findWheels(sources, wheels, signal)
   }
 
   #onEvent({ kind, job, attempt, blob }: BlobRequest, event: FetchEvent): void {

@@ -26,8 +26,7 @@ test("only the provider's signed answer to this very request counts", async (t) 
     )
 })
 
-test('a provider that does not know the request is unsupported, and a malformed request is an error', async (t) => {
-  t.deepEqual(await requestDeletion(async () => checkRequest({ kind: 'unknown' }), asked), { status: 'unsupported' })
+test('a malformed request is an error', async (t) => {
   const request = { kind: 'forget', job: asked.job, attempt: 1, digests: ['../x'] }
   await t.throwsAsync(
     requestDeletion(async () => checkRequest(request), asked),

@@ -53,8 +53,6 @@ export type DeletionResponse =
   | { status: 'deleted'; statement: DeletionStatement; signed: SignedDeletion }
   /** A lease is still running, its result is not acknowledged, or the deletion is still in progress. Retry later. */
   | { status: 'not-yet'; reason: string }
-  /** The provider runs 0.3.0 or older. */
-  | { status: 'unsupported' }
 
 export function signDeletion(statement: DeletionStatement, sign: Sign): SignedDeletion {
   const text = JSON.stringify(statement)
@@ -79,9 +77,8 @@ export async function requestDeletion(
   try {
     response = await sendRequest()
   } catch (error) {
-    if (!(error instanceof TransferError)) throw error
-    if (error.code === TransferErrorCode.busy) return { status: 'not-yet', reason: error.message }
-    if (error.code === TransferErrorCode.badRequest && /\bkind\b/.test(error.message)) return { status: 'unsupported' }
+    if (error instanceof TransferError && error.code === TransferErrorCode.busy)
+      return { status: 'not-yet', reason: error.message }
     throw error
   }
   const signed = SIGNED.safeParse(response).data

@@ -108,8 +108,6 @@ export interface JobRecord {
   keep?: { ms: number; comesToo: boolean }
   /** Names of the program's environment variables. */
   variables?: string[]
-  /** Providers are asked to install its working directory as a package. */
-  installsProject?: true
   /** With `--repository`: the git commit. */
   commit?: string
   /** Set if the job was submitted with wheels in place of its conda environment. */
@@ -122,7 +120,7 @@ export interface JobRecord {
   localChanges?: string[]
   /** How to resubmit the job. Absent if it was not submitted from the CLI. */
   recipe?: JobRecipe
-  /** Absent without a recipe, and in jobs of 0.5.0 and older. */
+  /** Absent without a recipe, or if they were not recorded. */
   inputs?: JobInputs
   /** For a job that waited for other jobs: why its submission was rejected once the wait was over. */
   refusal?: { code: string; message: string }

@@ -104,8 +104,7 @@ export class NodeBlobs {
 
   /** A source for the results of earlier jobs that a provider stores. The caller closes the source. */
   keptSource(peer: PeerId): BlobSource {
-    // Only the address (the manifest's digest) matters. The job ID is a placeholder, because older versions refuse a
-    // request without one.
+    // Only the address (the manifest's digest) matters. The job ID is a placeholder.
     const scope = { kind: BlobKind.kept, job: 'j-0000000000000000', attempt: 1 }
     return this.#source(peer, scope, true, async (address) => await this.#find(peer, { ...scope, address }))
   }

@@ -3,7 +3,7 @@ import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { findWheels } from './wheel-holders.ts'
 
-test('a member that knows no wheels is told apart from one that has none, or may not answer yet', async (t) => {
+test('only members that have a wheel are named, whatever the others answer', async (t) => {
   const closed: string[] = []
   const member = (id: string, code?: BlobErrorCode): BlobSource => ({
     id,
@@ -19,10 +19,9 @@ test('a member that knows no wheels is told apart from one that has none, or may
     member('has all'),
     member('has one', BlobErrorCode.gone),
     member('not yet', BlobErrorCode.refused),
-    member('old', BlobErrorCode.malformed)
+    member('faulty', BlobErrorCode.malformed)
   ]
-  const old: string[] = []
-  const found = await findWheels(members, ['x', 'known'], new AbortController().signal, (id) => void old.push(id))
+  const found = await findWheels(members, ['x', 'known'], new AbortController().signal)
   t.deepEqual(
     found,
     new Map([
@@ -30,6 +29,5 @@ test('a member that knows no wheels is told apart from one that has none, or may
       ['known', ['has all', 'has one']]
     ])
   )
-  t.deepEqual(old, ['old'])
   t.is(closed.length, 4)
 })

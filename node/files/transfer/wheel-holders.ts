@@ -6,16 +6,11 @@ import type { BlobSource } from '../blob/source.ts'
 /** A member that does not respond within this time is assumed to have no wheels. */
 const RESPONSE_TIMEOUT_MS = 5_000
 
-/**
- * Returns the members that have each of these wheels. Closes the sources. Rejects only with the signal's reason.
- * @param onUnsupported called for members whose version does not support these requests. They log each one, so query
- * them only once.
- */
+/** Returns the members that have each of these wheels. Closes the sources. Rejects only with the signal's reason. */
 export async function findWheels(
   sources: readonly BlobSource[],
   wheels: readonly Digest[],
-  signal: AbortSignal,
-  onUnsupported: (member: PeerId) => void = () => {}
+  signal: AbortSignal
 ): Promise<Map<Digest, PeerId[]>> {
   const holders = new Map<Digest, PeerId[]>()
   const querySignal = AbortSignal.any([signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
@@ -23,8 +18,8 @@ export async function findWheels(
     try {
       for (const wheel of wheels)
         if (await hasBlob(source, wheel, querySignal)) holders.set(wheel, [...(holders.get(wheel) ?? []), source.id])
-    } catch (error) {
-      if (error instanceof BlobError && error.code === BlobErrorCode.malformed) onUnsupported(source.id)
+    } catch {
+      // The wheels come from the other members, or from the package index.
     } finally {
       source.close?.()
     }

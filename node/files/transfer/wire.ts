@@ -51,9 +51,9 @@ const REQUEST = z.discriminatedUnion('kind', [
       'spans',
       /** This node's download progress for the job's datasets. */
       'data',
-      /** A live feed of this node's network paths to the other members. Since 0.2.0. */
+      /** A live feed of this node's network paths to the other members. */
       'paths',
-      /** A live feed of the lease's GPU, CPU and memory usage. Since 0.2.0. */
+      /** A live feed of the lease's GPU, CPU and memory usage. */
       'usage',
       /** A TCP connection to Ray's dashboard. */
       'dashboard'
@@ -64,7 +64,7 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('log'), ...JOB_FIELDS, offset: COUNT }),
   /**
    * An object from one of a job's two storages, or the storage's index if the digest is empty. `storage` holds the
-   * program's checkpoints. `saved` (since 0.3.0) holds Swarm's copies of files that the program wrote elsewhere.
+   * program's checkpoints. `saved` holds Swarm's copies of files that the program wrote elsewhere.
    */
   z.object({
     kind: z.enum(['storage', 'saved']),
@@ -74,41 +74,35 @@ const REQUEST = z.discriminatedUnion('kind', [
     /** The index version that the client has. If it is still the latest, the response omits the entries. */
     have: STORAGE_VERSION.optional()
   }),
-  /** A long poll, which is answered when `saved` has another version than `seen`, or after a while. Since 0.8.0. */
+  /** A long poll, which is answered when `saved` has another version than `seen`, or after a while. */
   z.object({ kind: z.literal('change'), ...JOB_FIELDS, seen: STORAGE_VERSION }),
-  /** A TCP connection to a port inside the lease's network. Since 0.2.0. */
+  /** A TCP connection to a port inside the lease's network. */
   z.object({ kind: z.literal('port'), ...JOB_FIELDS, port: z.int().min(1).max(65_535) }),
-  /**
-   * A new program in the lease's sandbox (see `_swarm_attach/shell.py`), or a connection to its SSH server. Since
-   * 0.2.0.
-   */
+  /** A new program in the lease's sandbox (see `_swarm_attach/shell.py`), or a connection to its SSH server. */
   z.object({ kind: z.enum(['shell', 'ssh']), ...JOB_FIELDS }),
-  /** A connection to this node's services, using the key from an invitation. Since 0.2.0. */
+  /** A connection to this node's services, using the key from an invitation. */
   z.object({ kind: z.literal('service'), ...NO_JOB_FIELDS, key: SHORT_TEXT }),
   /**
    * A check whether a provider has leased the same units twice (`node/jobs/double-leases/`). Submits a lease time that
    * the provider signed, or a proof of a double lease, each as base64 or empty. The response contains any known proof.
-   * Since 0.3.0.
    */
   z.object({ kind: z.literal('promise'), ...NO_JOB_FIELDS, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
-  /** Tells the provider to store the packed result with this digest, see `kept-results.ts`. Since 0.3.0. */
+  /** Tells the provider to store the packed result with this digest, see `kept-results.ts`. */
   z.object({ kind: z.literal('keep'), ...JOB_FIELDS, sha256: DIGEST, keepMs: COUNT }),
   /**
    * Uploads the packed result with this digest to the store at `origin`, see `direct-upload/messages.ts`. `totalBytes`
-   * is the packed size of all members' results. Unsupported up to 0.3.0.
+   * is the packed size of all members' results.
    */
   z.object({ kind: z.literal('bucket'), ...JOB_FIELDS, sha256: DIGEST, origin: z.string(), totalBytes: COUNT }),
-  /** Deletes all attempts of a job, see `deletion.ts`. `attempt` is ignored. Unsupported up to 0.3.0. */
+  /** Deletes all attempts of a job, see `deletion.ts`. `attempt` is ignored. */
   z.object({ kind: z.literal('forget'), ...JOB_FIELDS, digests: z.array(DIGEST) }),
-  /**
-   * A job's archive as a delta or a patch, see `upload/`. `upload` is unsupported up to 0.3.0, and `patch` up to 0.5.0.
-   */
+  /** A job's archive as a delta or a patch, see `upload/`. */
   z.object({ kind: z.enum(['upload', 'patch']), ...JOB_FIELDS, sha256: DIGEST }),
-  /** A member's model hub request to the requester, see `job-hub/requester-hub.ts`. Unsupported up to 0.3.0. */
+  /** A member's model hub request to the requester, see `job-hub/requester-hub.ts`. */
   z.object({ kind: z.literal('hub'), ...JOB_FIELDS, question: HUB_REQUEST }),
-  /** Lists the client's volumes, or removes one and returns it. Unsupported up to 0.3.0. */
+  /** Lists the client's volumes, or removes one and returns it. */
   z.object({ kind: z.literal('volumes'), ...NO_JOB_FIELDS, remove: SHORT_TEXT.optional() }),
-  /** Benchmarks this node's units (`node/lease/gpus/meter.ts`). Since 0.3.0. */
+  /** Benchmarks this node's units (`node/lease/gpus/meter.ts`). */
   z.object({ kind: z.literal('measure'), ...NO_JOB_FIELDS })
 ])
 export type TransferRequest = z.infer<typeof REQUEST>

@@ -63,7 +63,7 @@ function readState(file: string): GitState | undefined {
   }
 }
 
-/** Older clients name no state, and neither do callers of the API. */
+/** Callers of the API name no state. */
 function onlyCommitWarning({ stateFile, problem }: Repository): string {
   const reason = stateFile === undefined ? problem : `the node cannot read ${stateFile}`
   return `the job gets only the git commit, so \`git status\` and \`git diff\` fail${reason === undefined ? '' : `: ${reason}`}`

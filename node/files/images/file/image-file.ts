@@ -42,8 +42,7 @@ export async function importImageFile(
   try {
     const isFolder = (await statOf(path)).isDirectory()
     const stamp = stampOf(isFolder ? await statOf(join(path, OCI_INDEX_FILE)) : await statOf(path))
-    // `origin` is the cache key of the import. The `null` keeps it compatible with images that earlier versions
-    // imported.
+    // `origin` is the cache key of the import. Without the `null`, stored images would not be found.
     const origin = JSON.stringify([path, stamp, null])
     const storedImage = await imageStore.find(origin)
     if (storedImage !== undefined) return storedImage

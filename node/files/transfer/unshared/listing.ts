@@ -8,7 +8,7 @@ export const AreaSchema = z.enum(['output', 'work'])
 export interface ListedFile {
   path: string
   sizeBytes: number
-  /** Unknown with providers up to 0.6.0. */
+  /** Absent if the archive names no area. */
   area?: z.infer<typeof AreaSchema> | undefined
 }
 
