@@ -10,8 +10,6 @@
  * for a `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
  * A job that splits a model across its members caches only byte ranges, which are private too. Their folder grows, so
  * its name has no size.
- *
- * Up to 0.4.0, a key could be a bare digest, which does not show whether the blob is public. `open` deletes those.
  */
 import { hash } from 'node:crypto'
 import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
@@ -37,7 +35,7 @@ const EXPIRY_FILE = 'kept-until'
 /** Free disk space to maintain beyond the disk reserve, so that the node can still get jobs. */
 const HEADROOM_BYTES = 1024 * MIB
 const RANGES_SUFFIX = '-ranges'
-const FOLDER_NAME_PATTERN = /^([0-9a-f]{64}(?:-[0-9a-f]{64}(?:-ranges)?|-public)?)\.(\d{1,15})$/
+const FOLDER_NAME_PATTERN = /^([0-9a-f]{64}(?:-[0-9a-f]{64}(?:-ranges)?|-public))\.(\d{1,15})$/
 
 export interface BlobCacheOptions {
   /** A folder for the exclusive use of the cache. Created by `open`. */
@@ -98,11 +96,7 @@ export class BlobCache {
             : undefined
         })
     }
-    await this.#mutationQueue.run(async () => {
-      for (const [key, entry] of this.#entries)
-        if (key === digestOf(key) && !isKept(entry)) await this.#drop(key, entry)
-      await this.#evict(0, 0)
-    })
+    await this.#mutationQueue.run(() => this.#evict(0, 0))
   }
 
   /** Evicts unheld blobs until the disk has enough free space for jobs. */
@@ -127,17 +121,9 @@ export class BlobCache {
 
   /** The requester's blob, or else the shared one. It may be deleted at any time unless somebody holds it. */
   async find(digest: Digest, requester?: PeerId): Promise<CachedBlob | undefined> {
-    const key = [keyOf(digest, requester), this.#keyOf(digest, undefined)].find((each) => this.#entries.has(each))
+    const key = [keyOf(digest, requester), keyOf(digest, undefined)].find((each) => this.#entries.has(each))
     if (key === undefined) return undefined
     return await this.#load(key, this.#entries.get(key)!).catch(() => undefined)
-  }
-
-  /**
-   * Like the function `keyOf`, but also finds a kept result under the bare digest that 0.4.0 used as its key. That may
-   * be the only copy, so it stays readable until it expires.
-   */
-  #keyOf(digest: Digest, requester: PeerId | undefined): string {
-    return requester === undefined && this.#keptCopy(digest)?.[0] === digest ? digest : keyOf(digest, requester)
   }
 
   /**
@@ -145,7 +131,7 @@ export class BlobCache {
    * Rejects with `cache-full` if it would not fit even after evicting all unheld blobs.
    */
   async hold(manifest: Manifest, holder: string, requester?: PeerId): Promise<CachedBlob> {
-    const key = this.#keyOf(manifest.digest, requester)
+    const key = keyOf(manifest.digest, requester)
     const entry = await this.#mutationQueue.run(async () => {
       const heldEntry = this.#entries.get(key) ?? (await this.#create(key, manifest, requester))
       heldEntry.holders.add(holder)
@@ -230,7 +216,7 @@ export class BlobCache {
    * `cache-full` if too little space would be left for job datasets.
    */
   async keep(manifest: Manifest, folder: string, expiresAt: number, requester?: PeerId): Promise<void> {
-    const key = this.#keyOf(manifest.digest, requester)
+    const key = keyOf(manifest.digest, requester)
     const holder = `keep ${key}`
     const blob = await this.hold(manifest, holder, requester)
     try {

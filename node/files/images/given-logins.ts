@@ -3,15 +3,11 @@
  * Docker's `config.json` are persisted, since services continue after a restart. Those from a credential helper stay in
  * memory.
  */
-import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoredTokens } from '../web/stored-tokens.ts'
-import { readJsonSync } from '../../core/text/json.ts'
 import { type Login, parseLogin } from './login.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 
-/** Version 0.3.0 stored all logins here, without marking those from a helper. */
-const LEGACY_LOGINS_FILE = 'logins.json'
 const LOGINS_FILE = 'file-logins.json'
 
 export class GivenLogins {
@@ -22,11 +18,6 @@ export class GivenLogins {
   constructor(dir: string) {
     this.#dir = dir
     this.#stored = new StoredTokens(join(dir, LOGINS_FILE))
-    const legacyPath = join(dir, LEGACY_LOGINS_FILE)
-    if (!existsSync(legacyPath)) return
-    for (const [repository, text] of Object.entries(readJsonSync<object>(legacyPath) ?? {}))
-      this.#inMemory.set(repository, String(text))
-    rmSync(legacyPath, { force: true })
   }
 
   get(repository: string): Login | undefined {

@@ -78,14 +78,12 @@ test('a login can be passed on as one word, and other words are none', (t) => {
   for (const text of ['', 'basic:', 'basic:eA==', 'other:eDp5']) t.is(parseLogin(text), undefined, text)
 })
 
-test("a helper's secret never reaches the disk, and what 0.3.0 stored is taken off it", async (t) => {
+test("a helper's secret never reaches the disk", async (t) => {
   const login = (password: string) => ({ username: 'me', password })
-  const dir = await homeOf(t, { 'logins.json': { 'a.example/x': loginText(login('earlier')) } })
+  const dir = await homeOf(t, {})
   const onDisk = (): string[] =>
     readdirSync(dir).flatMap((name) => Object.keys(JSON.parse(readFileSync(join(dir, name), 'utf8'))))
   const logins = new GivenLogins(dir)
-  t.deepEqual(onDisk(), [])
-  t.deepEqual(logins.get('a.example/x'), login('earlier'), 'running services keep their login')
   for (const host of ['b', 'c']) t.true(logins.set(`${host}.example/x`, loginText(login('from a file'))))
   t.true(logins.set('c.example/x', loginText({ ...login('from a helper'), isFromHelper: true })))
   t.like(logins.get('c.example/x'), login('from a helper'))
