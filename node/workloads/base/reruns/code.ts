@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
+import type { Substitutes } from '../../../files/archive/content-digest.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { selectEntries, type SelectOptions } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
@@ -26,19 +27,20 @@ export async function digestOfCode(
   program: Omit<Program, 'entries'> & { repository?: Repository | undefined },
   archive: string,
   excludedPaths: readonly string[],
-  included?: SelectOptions['included']
+  included?: SelectOptions['included'],
+  substitutes?: Substitutes
 ): Promise<string> {
   const { repository } = program
   const dir = uploadRoot(program.dir, program)
   const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
-  if (dir === '') return await digestOfContent(archive)
+  if (dir === '') return await digestOfContent(archive, undefined, substitutes)
   const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths, repository, included })
   const unused = new Set(
     (await unusedFiles({ ...program, dir, entries, subdir: repository?.subdir })).map((path) => relative(dir, path))
   )
   // A directory is listed before its entries, so one pass marks everything inside an unused directory.
   for (const { path } of entries) if (unused.has(dirname(path))) unused.add(path)
-  return await digestOfContent(archive, unused)
+  return await digestOfContent(archive, unused, substitutes)
 }
 
 /** The paths that differ between the archive of a reused run and that of this one. */
