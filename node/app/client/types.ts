@@ -1329,7 +1329,7 @@ export interface MapState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
-  /** the command that it runs; absent up to 0.5.0 */
+  /** the command that it runs */
   command?: Array<string> | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
@@ -1476,7 +1476,7 @@ export interface StudyState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
-  /** the command that it runs; absent up to 0.5.0 */
+  /** the command that it runs */
   command?: Array<string> | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
@@ -1560,7 +1560,7 @@ export interface ServiceState extends WorkloadState {
   maxCostMicro?: number | undefined
   /** `credits` or the currency of its own limits; it spends nothing else */
   limitUnit?: string | undefined
-  /** the command that it runs; absent up to 0.5.0 */
+  /** the command that it runs */
   command?: Array<string> | undefined
   /** the prices of its fine-tuning jobs, if it can be fine-tuned */
   fineTuning?:
@@ -3207,7 +3207,7 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
-      /** the command that it runs; absent up to 0.5.0 */
+      /** the command that it runs */
       command?: Array<string> | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
@@ -3331,7 +3331,7 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
-      /** the command that it runs; absent up to 0.5.0 */
+      /** the command that it runs */
       command?: Array<string> | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:
@@ -3518,7 +3518,7 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** `credits` or the currency of its own limits; it spends nothing else */
       limitUnit?: string | undefined
-      /** the command that it runs; absent up to 0.5.0 */
+      /** the command that it runs */
       command?: Array<string> | undefined
       /** the prices of its fine-tuning jobs, if it can be fine-tuned */
       fineTuning?:

@@ -36,7 +36,7 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
 
 /**
  * Removes `needs.packed` (whether the job may share a unit with others) and where the project lies, for comparing jobs.
- * They do not affect results, and in older releases the same command did not set them.
+ * They do not affect results.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
   const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined }

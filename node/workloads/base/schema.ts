@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 import { CostField } from '../../jobs/costs/schema.ts'
 
-export const CommandField = z.array(z.string()).optional().describe('the command that it runs; absent up to 0.5.0')
+export const CommandField = z.array(z.string()).optional().describe('the command that it runs')
 
 export const DamagedField = z
   .array(z.object({ name: z.string(), message: z.string() }))

@@ -72,7 +72,7 @@ export class BatchRun implements Workload {
     this.#results = new Results(folder.dir)
   }
 
-  get createdMs(): number | undefined {
+  get createdMs(): number {
     return this.#state.value.createdMs
   }
 

@@ -65,7 +65,7 @@ export interface Batch {
 /** The content of `batch.json`. */
 export interface BatchRecord {
   batch: Batch
-  createdMs?: number
+  createdMs: number
   /** The digest of the API key that created the batch, or '' for local clients. */
   owner: string
   /**

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { BATCH_FILE_TTL_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
-import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
+import { nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { type WorkloadNode, Workloads } from '../base/workloads.ts'
 import type { RouteCaller } from '../serving/gateway/gateway.ts'
@@ -112,7 +112,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
   async list({ owner }: RouteCaller): Promise<Batch[]> {
     await this.open()
     const ownerRuns = this.all.filter((run) => run.owner === owner)
-    ownerRuns.sort((a, b) => createdMsOf(b.createdMs, b.batch) - createdMsOf(a.createdMs, a.batch))
+    ownerRuns.sort((a, b) => b.createdMs - a.createdMs)
     return ownerRuns.map(({ batch }) => batch)
   }
 

@@ -13,7 +13,7 @@ import { DamageList } from '../base/damage.ts'
 import { StateFile } from '../base/state-file.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
-import { createdMsOf, nextCreatedMs } from './creation-order.ts'
+import { nextCreatedMs } from './creation-order.ts'
 
 const GIB = 1024 * 1024 * 1024
 /** The storage quotas: one for all local clients together, and one for each guest (a client with an API key). */
@@ -41,7 +41,7 @@ export interface FileObject {
 interface FileRecord extends FileObject {
   /** The digest of the API key that uploaded it. Absent for local clients. */
   owner?: string
-  createdMs?: number
+  createdMs: number
 }
 
 /** The metadata of a file that is about to be stored. */
@@ -143,8 +143,7 @@ export class ClientFiles {
    */
   async list(owner = ''): Promise<FileObject[]> {
     const ownerFiles = (await this.#all()).filter((record) => (record.owner ?? '') === owner)
-    const timeOf = (record: FileRecord): number => createdMsOf(record.createdMs, record)
-    return ownerFiles.sort((a, b) => timeOf(b) - timeOf(a) || compareIds(a.id, b.id)).map(toFileObject)
+    return ownerFiles.sort((a, b) => b.createdMs - a.createdMs || compareIds(a.id, b.id)).map(toFileObject)
   }
 
   /** @throws RefusedError if the owner has no file with this ID */

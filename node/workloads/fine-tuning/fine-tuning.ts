@@ -4,7 +4,7 @@
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
-import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
+import { nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import { baseOf, type ServiceSetup } from '../serving/setup.ts'
@@ -103,8 +103,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   /** Lists the jobs, newest first. */
   async list(): Promise<TuningJob[]> {
     await this.open()
-    const createdMs = ({ record }: TuningRun): number => createdMsOf(record.createdMs, record.job)
-    return this.all.sort((a, b) => createdMs(b) - createdMs(a)).map(({ job }) => job)
+    return this.all.sort((a, b) => b.record.createdMs - a.record.createdMs).map(({ job }) => job)
   }
 
   /** @throws RefusedError */

@@ -39,7 +39,7 @@ export class JobFolder extends WorkloadFolder<TuningRecord> {
 
   /** The events, newest first. */
   events(): TuningEvent[] {
-    // Skip invalid lines: earlier versions kept appending after an incomplete line left by a crash.
+    // A damaged line costs only its own event.
     const events = this.#events.lines().flatMap((line) => (tryParseJson(line) as TuningEvent | undefined) ?? [])
     return events.reverse()
   }

@@ -72,7 +72,7 @@ export interface TuningCheckpoint {
 /** The stored record of a job: the API object, plus internal state. */
 export interface TuningRecord {
   job: TuningJob
-  createdMs?: number
+  createdMs: number
   service: string
   suffix: string
   /** Identifies the base model, to check that an adapter still matches its service. */

@@ -7,7 +7,7 @@ import type { WorkloadRow } from './rows.ts'
 export type Row = ListedJob | WorkloadRow
 
 export interface GroupedPage extends JobPage {
-  /** Absent in responses from nodes of 0.5.0 and older, which list each job individually. */
+  /** Absent if the request did not ask for groups. */
   workloads?: WorkloadRow[] | undefined
 }
 

@@ -16,13 +16,12 @@ import { PieceList } from './inputs/piece-list.ts'
 import { Collector, type FinalResult } from './results/collector.ts'
 import type { MapSetup, MapView } from './setup.ts'
 import type { DownloadedResult } from './workers/worker-link.ts'
-import { runningJobs } from './workers/running-jobs.ts'
 import { type MapNode, Workers } from './workers/workers.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { ALL_RESULTS } from './results/result-folder.ts'
 import { MapState } from './state.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
-import { type Costs, costView, estimatedCost, roundedCosts, withUsage } from './results/costs.ts'
+import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
 import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
 import { pricesOf } from '../base/program-job.ts'
 
@@ -140,11 +139,10 @@ export class MapRun implements Run<MapView> {
 
   /** Starts or resumes a map. @throws WorkloadError INPUT, DAMAGED */
   static async start(options: MapRunOptions): Promise<MapRun> {
-    const { node, folder, logs, setup, isResumed } = options
+    const { folder, setup, isResumed } = options
     const list = await PieceList.of(setup.sources)
     // A user who re-runs the command may have fixed the problem, so failed pieces are retried.
     const run = new MapRun(options, list, await Collector.open(folder.dir, setup, list, !isResumed))
-    node.costs.seed(folder.workload, estimatedCost(costView(run.#spent)), runningJobs(node, logs))
     if (isResumed) run.#workers.resume()
     run.#onChange()
     return run

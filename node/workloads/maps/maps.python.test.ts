@@ -3,8 +3,6 @@ import { join } from 'node:path'
 import test from 'ava'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { needs, setUp } from './_maps.ts'
-import { WorkloadFolder } from '../base/workload-folder.ts'
-import type { MapSetup } from './setup.ts'
 
 const UPPER = 'import sys; print(sys.stdin.read().strip().upper())'
 
@@ -373,20 +371,6 @@ test('a map is not paid for again when its price limit in a currency changes', a
   await begin(['1..3'], command, { job: jobAt(600_000) })
   t.like(await ended(), { state: 'completed', done: 3 })
   t.false(node.submitted.some((one) => one.needs.maxPriceMicroPerGpuHour === 600_000))
-})
-
-test('a map that an older release ran gives its estimate to its account when the node starts', async (t) => {
-  const { begin, ended, node, maps, open, output } = setUp(t)
-  await begin(['1..2'], ['echo', '{}'])
-  await ended()
-  await maps.close()
-  const folder = new WorkloadFolder<MapSetup>(join(output, '../data/maps/test'), 'map')
-  const setup = (await folder.read())!
-  await folder.save({ ...setup, end: { ...setup.end!, money: [{ currency: 'USD', spentMicro: 30_000_000 }] } })
-  const seeded: unknown[] = []
-  node.costs = { ...node.costs, seed: (workload, spent) => void seeded.push(workload, spent) }
-  await open().open()
-  t.like(seeded, ['map/test', [{ currency: 'USD', spentMicro: 30_000_000, isEstimate: true }]])
 })
 
 test('a worker that others wait for is returned between pieces, which costs no try', async (t) => {

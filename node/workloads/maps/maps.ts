@@ -3,6 +3,7 @@ import { copyFile, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import type { Substitutes } from '../../files/archive/content-digest.ts'
 import { includedOf } from '../../files/archive/include/included.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
@@ -16,11 +17,11 @@ import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
-import { identityOf, priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
+import { identityOf, priceLimitOf } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, hasDifferentInputs } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
-import { costView, estimatedCost } from './results/costs.ts'
+import { costView } from './results/costs.ts'
 import { runningJobs } from './workers/running-jobs.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
@@ -36,8 +37,7 @@ import { MapState } from './state.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 
 /**
- * The worker scripts that run pieces on providers, and `swarm.pieces`. They are uploaded with the program, so that the
- * provider's Swarm version does not matter.
+ * The worker scripts that run pieces on providers, and `swarm.pieces`. They are uploaded with the program.
  */
 const WORKER_FILES = {
   '_swarm_map.py': fileURLToPath(new URL('worker/_swarm_map.py', import.meta.url)),
@@ -90,10 +90,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   }
 
   protected override async reopen(setup: MapSetup): Promise<void> {
-    if (setup.end !== undefined) {
-      this.#options.node.costs.seed(this.folder(setup.name).workload, estimatedCost(setup.end))
-      return await this.#endJobs(setup.name)
-    }
+    if (setup.end !== undefined) return await this.#endJobs(setup.name)
     await this.#start(setup, true).catch(async (error: Error) => {
       // For example, an input has changed meanwhile. The error is shown in the map's status, and completed results are
       // kept.
@@ -159,7 +156,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           given: texts,
           inputs: inputFiles(sources)
         }
-        const code = step?.code ?? (await digestOfCode(program, archive, packOptions.without, packOptions.included))
+        const codeWith = async (substitutes?: Substitutes): Promise<string> =>
+          step?.code ?? (await digestOfCode(program, archive, packOptions.without, packOptions.included, substitutes))
+        const code = await codeWith()
         const isNumbered = await readsPieceNumber(
           command,
           [uploadRoot(dir, requestedJob), ...alsoFrom],
@@ -176,7 +175,16 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         // same.
         const identity = identityOf({ job, env, code }, sharedByPieces(plan))
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
-        const hasSameIdentity = previous !== undefined && previous.identity === identity
+        // An update of Swarm changes the worker's files, but no result. So compare with the previous run's worker too.
+        const identityWithPreviousWorker = async (): Promise<string | undefined> => {
+          const previousWorker = { archive: folder.archive, paths: Object.keys(WORKER_FILES) }
+          // A damaged archive matches nothing.
+          const comparedCode = await codeWith(previousWorker).catch(() => undefined)
+          return comparedCode && identityOf({ job, env, code: comparedCode }, sharedByPieces(plan))
+        }
+        const hasSameIdentity =
+          previous !== undefined &&
+          (previous.identity === identity || previous.identity === (await identityWithPreviousWorker()))
         const currentRun = this.get(name)
         const isRunning = currentRun !== undefined && currentRun.setup.end === undefined
         if (
@@ -187,7 +195,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         )
           return
         if (hasSameIdentity && step === undefined) {
-          const changed = await changesBetween(folder.archive, archive)
+          const changed = (await changesBetween(folder.archive, archive)).filter((path) => !(path in WORKER_FILES))
           warnings.push(...reuseWarnings('the map', changed, [], `swarm map remove ${name}`))
         }
         await makeResultFolder(output)
@@ -196,7 +204,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await currentRun?.left
         this.drop(name)
         const results = new ResultFolder(folder.dir, plan)
-        await results.upgrade()
+        await results.adoptUnrecorded()
         if (previous !== undefined && step === undefined && isOtherMap(previous, setup)) await results.markForBackup()
         if (!hasSameIdentity)
           for (const file of ['journal', 'outputs', HUB_PINS_FILE]) await rm(join(folder.dir, file), { force: true })
@@ -222,8 +230,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.runExclusive(name, async () => {
       const { end, ...setup } = await this.read(name)
       if (end === undefined) throw this.error('RUNNING', `the map ${name} is already running`)
-      const { data = [] } = withStoredContents(setup.job, setup.contents)
-      for (const dataset of data)
+      for (const dataset of setup.job.data ?? [])
         if (isLocalDataPath(dataset.path ?? '')) await this.#options.node.data.pinFiles(dataset)
       await this.#checkFolder(setup)
       await this.get(name)?.left
@@ -285,9 +292,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     await new ResultFolder(this.folder(name).dir, plan).check()
   }
 
-  async #start(stored: MapSetup, isResumed: boolean): Promise<void> {
+  async #start(setup: MapSetup, isResumed: boolean): Promise<void> {
     const { node } = this.#options
-    const setup = { ...stored, job: withStoredContents(stored.job, stored.contents) }
     const folder = this.folder(setup.name)
     const inputList = join(folder.dir, INPUT_LIST)
     const inputs = JSON.stringify(filesOf(setup.sources))

@@ -5,7 +5,6 @@
 import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
-import type { Contents } from '../base/reruns/identity.ts'
 import type { MapState } from './state.ts'
 import type { MapSchema, WorkerSchema } from './schema.ts'
 
@@ -57,13 +56,8 @@ export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
-  /** A digest of everything that determines a piece's result, except its input. Absent in maps from 0.3.0. */
-  identity?: string | undefined
-  /**
-   * The job's requirements and dataset digests. Only in maps of 0.4.0 and 0.5.0, whose jobs did not record these
-   * themselves.
-   */
-  contents?: Contents | undefined
+  /** A digest of everything that determines a piece's result, except its input. */
+  identity: string
   /** Whether the program may read the number of its piece. */
   isNumbered?: boolean | undefined
   /**

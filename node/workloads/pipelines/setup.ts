@@ -6,7 +6,6 @@ import type * as z from 'zod'
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import type { Contents } from '../base/reruns/identity.ts'
 import type { PieceCounts } from '../maps/setup.ts'
 import type { StepSchema, StepsSchema } from './schema.ts'
 import { MapState } from '../maps/state.ts'
@@ -60,23 +59,13 @@ export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
   archive: Digest
   /** A digest of everything that determines its result. If it is unchanged, the step is not re-run. */
   key: string
-  /** The digest of the files that its program can use. Absent in pipelines of 0.3.0. */
+  /** The digest of the files that its program can use. Absent if it was not recorded. */
   code?: string | undefined
   /**
-   * For a map: the name of its input list in `StepPrograms`. Absent if another step produces the inputs, and in
-   * pipelines of 0.5.0.
+   * For a map: the name of its input list in `StepPrograms`. Absent if another step produces the inputs, or if they
+   * were not recorded.
    */
   inputList?: string | undefined
-  /**
-   * The step's requirements and dataset digests. Only in pipelines of 0.4.0 and 0.5.0, whose jobs did not record these
-   * themselves.
-   */
-  contents?: Contents | undefined
-  /**
-   * Only in pipelines of 0.4.0 and 0.5.0: its `contents` had changed by the time it started, so `key` does not describe
-   * its result.
-   */
-  isStale?: true | undefined
   /** True if its result was not downloaded. */
   isOnlyAtProvider?: boolean | undefined
   phase: StepPhase

@@ -62,7 +62,7 @@ export class StepFolders {
    * @param isNeeded whether it must be on this machine, and not only on its provider
    */
   async isIntact({ name, output, isOnlyAtProvider }: SavedStep, isNeeded: boolean): Promise<boolean> {
-    // 0.3.0 wrote to NAME-2, and left an older result in NAME.
+    // A result in another directory, such as NAME-2, means that NAME holds an outdated one.
     if (output !== this.folderOf(name) || (isNeeded && isOnlyAtProvider === true)) return false
     const manifest = this.#manifestOf(name)
     if (!manifest.isRecorded) {
@@ -85,7 +85,7 @@ export class StepFolders {
         if (folder.split('/').length === 2) await manifest.moveToBackup(folder)
       })
     let { warnings } = manifest
-    // Back up unrecorded results: those of 0.3.0, of a stopped job, or of a removed pipeline.
+    // Back up unrecorded results, such as those of a stopped job or of a removed pipeline.
     for (const folder of new Set([name, relative(this.#output, output ?? this.folderOf(name))]))
       for (const entry of await unrecordedIn(manifest.pathOf(folder))) {
         await manifest.moveToBackup(join(folder, entry))

@@ -11,7 +11,7 @@ import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
-import { priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
+import { priceLimitOf } from '../base/reruns/identity.ts'
 import { checkOrder, isNeededLocally, isWanted } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
@@ -44,8 +44,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     // The node may have been killed before it could stop the jobs and maps of these steps.
     const inactiveSteps = setup.steps.filter(({ phase }) => phase !== StepPhase.running)
     await stopWork({ node: this.#options.node, maps: this.#maps(setup.name) }, inactiveSteps)
-    const steps = setup.steps.map((step) => ({ ...step, job: withStoredContents(step.job, step.contents) }))
-    if (setup.end === undefined) this.#start({ ...setup, steps })
+    if (setup.end === undefined) this.#start(setup)
   }
 
   protected override viewOf(setup: StepsSetup): StepsView {
@@ -157,9 +156,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const merged = new Map<string, SavedStep>()
     for (const { step, after } of topologicalSteps(packed)) {
       const previous = previousSetup?.steps.find(({ name }) => name === step.name)
-      const isSame = previous?.key === step.key && previous.isStale !== true
       const isKept =
-        isSame &&
+        previous?.key === step.key &&
         !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
         !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&

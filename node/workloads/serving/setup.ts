@@ -86,7 +86,7 @@ export interface TuningPlan {
   job: ProgramJob
   /** The absolute path of a custom training script, used instead of Swarm's own. */
   program?: string | undefined
-  /** The script's content when the service was submitted. Like `base`, it is absent in services created by 0.5.0. */
+  /** The script's content when the service was submitted. If it was not recorded, `program` is read. */
   programText?: string | undefined
   /** The result of `baseOf` before the model was pinned. */
   base?: string | undefined

@@ -137,7 +137,7 @@ test('a study can be stopped while its searcher is still starting', async (t) =>
   t.like(await until(studies, isOver), { state: 'stopped', reason: 'asked for' })
 })
 
-test('a study of an earlier version, which did not keep how numbers were written, goes on with the same file', async (t) => {
+test('a study that did not record how numbers were written, goes on with the same file', async (t) => {
   const { make, submission } = setUp(t, { program: learning })
   const studies = make()
   const rate = { type: 'choice', values: [1, 0.5] } as const

@@ -195,10 +195,7 @@ function priceTermsOf({ job }: StudySetup): string {
   return JSON.stringify([priceLimitOf(job), job.prices])
 }
 
-/**
- * Serializes a value for comparison. Ignores `written` (how the user spelled values), which studies from older versions
- * lack.
- */
+/** Serializes a value for comparison. Ignores `written` (how the user spelled values), which a stored study may lack. */
 function comparableJson(part: unknown): string {
   return JSON.stringify(part, (key, value: unknown) => (key === 'written' && Array.isArray(value) ? undefined : value))
 }
@@ -226,7 +223,7 @@ function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boole
 
 /** Names what differs between new trials and earlier ones. */
 function describeChanges(previousJob: ProgramJob, nextJob: ProgramJob, hasOtherFiles: boolean): string[] {
-  // Studies of 0.5.0 pinned neither local datasets nor the requirements file, so only their paths can be compared.
+  // Where the study recorded no content of a dataset or of the requirements file, only the paths can be compared.
   const partsOf = ({ data = [], requirements, requirementsText, image, apt, setup }: ProgramJob) => ({
     data: data.map(({ listing, copy: _, pinDir: __, ...dataset }, at) =>
       previousJob.data?.[at]?.listing === undefined ? dataset : [dataset.name, listing]

@@ -5,9 +5,8 @@ import { plain } from '../../format/text.ts'
 import { count, duration, listed, roughly } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
-import { estimatedCost } from '../../../workloads/maps/results/costs.ts'
 import { formatTotal } from '../../../core/text/money.ts'
-import { costFields, type HasCost, costText } from '../../format/cost.ts'
+import { costFields, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
@@ -33,17 +32,12 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
   return `${checkedText}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
-/** The map's cost. Nodes up to 0.5.0 report only an estimate of it. */
-function costOf(view: MapView): HasCost {
-  return { cost: view.cost ?? estimatedCost(view) }
-}
-
 function progressCost(view: MapView): string[] {
   const estimates = [...(view.money ?? []), { leftMicro: view.leftMicro, currency: undefined }]
   const remainingCosts = estimates.flatMap(({ leftMicro = 0, currency }) =>
     leftMicro === 0 ? [] : formatTotal(leftMicro, currency)
   )
-  const parts = [costText(costOf(view)), remainingCosts.length === 0 ? '' : `about ${listed(remainingCosts)} more`]
+  const parts = [costText(view), remainingCosts.length === 0 ? '' : `about ${listed(remainingCosts)} more`]
   return parts.filter((part) => part !== '')
 }
 
@@ -66,7 +60,7 @@ export function summary(sink: Sink, view: MapView): string {
   ]
   const price = state === MapState.completed ? '' : priceField(view)
   if (price !== '') lines.push(`price    ${price.replaceAll('\n', '\n         ')}`)
-  const { cost, limit } = costFields(costOf(view))
+  const { cost, limit } = costFields(view)
   if (cost !== '' && state !== MapState.running) lines.push(`cost     ${cost}`)
   if (limit !== '') lines.push(`limit    ${limit}`)
   if (view.checked > 0) lines.push(`checks   ${checksText(view)}`)

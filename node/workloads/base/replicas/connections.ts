@@ -165,13 +165,9 @@ export function isConnectionLimitError(error: unknown): boolean {
   return codeOf(error) === TransferErrorCode.busy
 }
 
-/**
- * Whether the provider refuses all connections into its jobs, because its owner forbids them or its Swarm version lacks
- * support.
- */
+/** Whether the provider refuses all connections into its jobs, because its owner forbids them. */
 export function isAttachRefusedError(error: unknown): boolean {
-  const code = codeOf(error)
-  return code === TransferErrorCode.noAttach || code === TransferErrorCode.badRequest
+  return codeOf(error) === TransferErrorCode.noAttach
 }
 
 /** Whether the provider itself is unreachable. Its node may be down, or only its network link. */

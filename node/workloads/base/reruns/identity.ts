@@ -3,14 +3,11 @@
  * matches. Every job field is included unless this file excludes it, so a new field cannot cause a stale result.
  */
 import { hash } from 'node:crypto'
-import { omitUndefined } from '../../../core/given.ts'
-import { jobInAddress } from '../../../files/data/address.ts'
-import { isHubAddress } from '../../../files/models/address.ts'
 import { type ProgramJob, withoutPacking } from '../program-job.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 
 /** The content that a job reads from outside its working directory. */
-export interface Contents {
+interface Contents {
   /** The text of the requirements file, with its includes. */
   requirements: string
   /** Each dataset's digest, or its address if that already pins the content. */
@@ -24,16 +21,6 @@ const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'decl
 
 function contentsOf({ requirementsText = '', data = [] }: ProgramJob): Contents {
   return { requirements: requirementsText, data: data.map(({ name, path = '', listing }) => [name, listing ?? path]) }
-}
-
-/** Migrates a job from 0.4.0 or 0.5.0, which stored its `Contents` separately, by copying them into the job. */
-export function withStoredContents<Job extends ProgramJob>(job: Job, contents: Contents | undefined): Job {
-  if (contents === undefined) return job
-  const data = job.data?.map((dataset, index) => {
-    const content = contents.data[index]?.[1] ?? ''
-    return isHubAddress(content) || jobInAddress(content) !== undefined ? dataset : { ...dataset, listing: content }
-  })
-  return { ...job, ...omitUndefined({ data, requirementsText: job.requirements && contents.requirements }) }
 }
 
 export interface RunParts {
@@ -71,10 +58,7 @@ export function priceLimitOf({
   return JSON.stringify([needs.maxPriceMicroPerGpuHour, needs.limitUnit, maxCostMicro])
 }
 
-/**
- * Removes the package hints, which are derived from the project's files. Results of 0.4.0 were stored without them, and
- * must still match.
- */
+/** Removes the package hints, which are derived from the project's files. Stored identities do not contain them. */
 function withoutHints(job: ProgramJob): ProgramJob {
   if (job.packages === undefined) return job
   const { raylessImports, isOptional: _, changes, ...packages } = job.packages

@@ -35,7 +35,7 @@ export interface ResultPaths {
 export class WrittenFiles {
   /** Keyed by path relative to the result directory. */
   readonly files = new Map<string, WrittenFile>()
-  /** Whether a manifest exists. False before the first run, and for results of 0.3.0. */
+  /** Whether a manifest exists. False before the first run, and for results that were never recorded. */
   readonly isRecorded: boolean
   readonly #paths: ResultPaths
   #backupDir: string | undefined

@@ -5,13 +5,21 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   utimesSync,
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { openStore } from '../../../core/store/store.ts'
+import { digestOfContent } from '../../../files/archive/content-digest.ts'
+import { packDirectory } from '../../../files/archive/pack.ts'
+import { unpackArchive } from '../../../files/archive/unpack.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
+import type { Migration } from '../../../jobs/migrations/migration.ts'
+import { convertWorkloads } from '../../../jobs/migrations/workloads.ts'
+import { identityOf } from '../../base/reruns/identity.ts'
 import { setUp } from '../_maps.ts'
 import type { MapSubmission } from '../maps.ts'
 
@@ -110,8 +118,12 @@ test('a map of 0.3.0 goes on with its files, and a later run moves them aside, s
   const folder = join(dir, '..', 'data', 'maps', 'test')
   rmSync(join(folder, 'written'))
   writeFileSync(join(folder, 'journal'), read(folder, 'journal').replaceAll(/,"[0-9a-f-]{36}"/g, ''))
-  const { identity: _, contents: __, ...setup } = JSON.parse(read(folder, 'map.json'))
+  const { identity: _, ...setup } = JSON.parse(read(folder, 'map.json'))
   writeFileSync(join(folder, 'map.json'), JSON.stringify(setup))
+  const dataDir = join(dir, '..', 'data')
+  const store = await openStore({ dir: dataDir })
+  t.teardown(async () => await store.close())
+  await convertWorkloads({ dataDir, store, wallMs: Date.now() } as Migration)
   rmSync(runs)
   appendFileSync(join(output, 'files', 'b.out'), 'edited')
   await maps.resume('test')
@@ -121,6 +133,38 @@ test('a map of 0.3.0 goes on with its files, and a later run moves them aside, s
   await ended()
   t.deepEqual(readdirSync(join(output, 'files')), ['a.out'])
   t.is(read(output, 'earlier-2', 'files', 'b.out'), 'b\nedited')
+})
+
+test('a map that ran with the worker of another release repeats no piece, until its program changes', async (t) => {
+  const { begin, ended, maps, dir, write } = setUp(t)
+  const runs = join(dir, '..', 'runs')
+  const script = `echo $1 >> ${runs}`
+  const run = async (...inputs: string[]): Promise<string[]> => {
+    await begin(inputs, ['sh', 'main.sh', '{}'])
+    t.like(await ended(), { state: 'completed', warnings: [] })
+    await maps.get('test')?.left
+    return read(runs).trim().split('\n').sort()
+  }
+  write({ 'main.sh': script })
+  await run('a')
+
+  const folder = join(dir, '..', 'data', 'maps', 'test')
+  const archive = join(folder, 'program.tar.zst')
+  const unpacked = join(dir, '..', 'unpacked')
+  await unpackArchive(archive, unpacked)
+  appendFileSync(join(unpacked, '_swarm_map_program.py'), '# Another release.\n')
+  rmSync(join(unpacked, 'main.sh'))
+  const packed = await packDirectory(dir, { into: join(dir, '..', 'packed'), alsoFrom: [unpacked] })
+  renameSync(packed.file, archive)
+  const setup = JSON.parse(read(folder, 'map.json'))
+  const identity = identityOf({ job: setup.job, env: {}, code: await digestOfContent(archive) }, [true, []])
+  t.not(identity, setup.identity)
+  writeFileSync(join(folder, 'map.json'), JSON.stringify({ ...setup, identity }))
+
+  t.deepEqual(await run('a', 'b'), ['a', 'b'])
+  t.deepEqual(await run('a', 'b', 'c'), ['a', 'b', 'c'])
+  write({ 'main.sh': `${script} # changed` })
+  t.deepEqual(await run('a'), ['a', 'a', 'b', 'c'])
 })
 
 test('an input keeps its executable bit, and its piece runs again if that changes', async (t) => {

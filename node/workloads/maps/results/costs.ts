@@ -1,7 +1,6 @@
 /** Tracks a map's cost, separately for credits and each currency. */
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { HOUR_MS } from '../../../core/text/duration.ts'
-import type { Cost } from '../../../jobs/costs/job-cost.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
 import type { MapView } from '../setup.ts'
 
@@ -32,11 +31,4 @@ export function costView(spent: Costs, remaining?: Costs): Pick<MapView, 'spentM
     currency === CREDITS ? [] : { currency, ...costIn(currency) }
   )
   return { ...costIn(CREDITS), ...(money.length > 0 && { money }) }
-}
-
-/** The map's own estimate, which is the only cost record that releases up to 0.5.0 have. */
-export function estimatedCost({ spentMicro, money = [] }: Pick<MapView, 'spentMicro' | 'money'>): Cost[] {
-  return [...money.map(({ leftMicro: _, ...spent }) => spent), { spentMicro }]
-    .filter((spent) => spent.spentMicro > 0)
-    .map((spent) => ({ ...spent, microPerHour: 0, isEstimate: true }))
 }

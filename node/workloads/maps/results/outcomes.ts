@@ -45,10 +45,10 @@ type Entry = [
   hasSetup?: boolean
 ]
 /**
- * The other journal lines. `retry`: retry the failed pieces. `redo-files`: redo the pieces that wrote files (0.3.0).
- * `spent`: the cost so far. `redo`: redo a wrong provider's pieces. `redo-piece`: redo the piece with this key.
+ * The other journal lines. `retry`: retry the failed pieces. `spent`: the cost so far, in credits and in money. `redo`:
+ * redo a wrong provider's pieces. `redo-piece`: redo the piece with this key.
  */
-type ControlEntry = ['retry'] | ['redo-files'] | ['spent', number, Costs?] | ['redo', string] | ['redo-piece', string]
+type ControlEntry = ['retry'] | ['spent', number, Costs?] | ['redo', string] | ['redo-piece', string]
 
 /** A multiplier that mixes a piece's position into its 64-bit key. */
 const POSITION_STEP = 0x9e37_79b9_7f4a_7c15n
@@ -100,8 +100,7 @@ export class Outcomes {
     this.#bytes = new Float64Array(count)
     this.#journal = new Journal(join(dir, 'journal'))
     const index = new PieceIndex(this.#keys)
-    let at = 0
-    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | ControlEntry, at++, index))
+    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | ControlEntry, index))
   }
 
   /** Whether all pieces and checks (re-runs that verify a result) have finished, and their outcomes are on disk. */
@@ -187,7 +186,6 @@ export class Outcomes {
 
   set spent(costs: Costs) {
     if (JSON.stringify(costs) === JSON.stringify(this.#spent)) return
-    // Releases up to 0.4.0 read only the credits.
     const { [CREDITS]: credits = 0, ...money } = costs
     this.#appendControl(['spent', credits, money])
     this.#spent = costs
@@ -195,10 +193,6 @@ export class Outcomes {
 
   #appendControl(controlEntry: ControlEntry): void {
     this.#journal.append(JSON.stringify(controlEntry))
-  }
-
-  #isDoneWithFiles(piece: number): boolean {
-    return this.#owners.has(piece) && this.pieces.phaseOf(piece) === PiecePhase.done
   }
 
   /** Discards the outcomes of the matching pieces. @returns those pieces */
@@ -215,16 +209,14 @@ export class Outcomes {
     return reopened
   }
 
-  #replay(entries: Entry[] | ControlEntry, line: number, index: PieceIndex): void {
+  #replay(entries: Entry[] | ControlEntry, index: PieceIndex): void {
     if (entries[0] === 'retry') return void this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
-    if (entries[0] === 'redo-files') return void this.#reopen((piece) => this.#isDoneWithFiles(piece))
     if (entries[0] === 'redo') return void this.#discardProvider(String(entries[1]))
     if (entries[0] === 'redo-piece') return this.#reopenKey(bigintOf(String(entries[1])))
     if (entries[0] === 'spent') return void (this.#spent = { [CREDITS]: Number(entries[1]), ...(entries[2] as Costs) })
-    for (const [entryIndex, entry] of (entries as Entry[]).entries()) {
-      const [key, exit, tookMs, tries, provider, offset, bytes, files = []] = entry
-      const owner = ownerOf(entry, line, entryIndex)
-      if (owner !== undefined && entry[9] === true) this.#setupOwners.add(owner)
+    for (const entry of entries as Entry[]) {
+      const [key, exit, tookMs, tries, provider, offset, bytes, files = [], owner, hasSetup] = entry
+      if (owner !== undefined && hasSetup === true) this.#setupOwners.add(owner)
       this.outputBytes = Math.max(this.outputBytes, offset + bytes)
       // A piece is redone if its files were removed, edited or replaced.
       if (owner !== undefined && this.#namesOf(owner).length !== files.length) continue
@@ -252,21 +244,13 @@ export class Outcomes {
   }
 }
 
-/** An entry's result ID. Journals of 0.3.0 have none, so the entry's position is used. */
-function ownerOf(entry: Entry, line: number, entryIndex: number): string | undefined {
-  return entry[8] ?? (entry[7] === undefined ? undefined : `${line}:${entryIndex}`)
-}
-
 /** Maps each file name to the ID of the result that wrote it last. @throws WorkloadError DAMAGED */
 export function filesInJournal(dir: string): Map<string, string> {
   const owners = new Map<string, string>()
-  let line = -1
   new Journal(join(dir, 'journal')).replay('map', (text) => {
     const entries = JSON.parse(text) as Entry[] | ControlEntry
-    line += 1
     if (typeof entries[0] === 'string') return
-    for (const [entryIndex, entry] of (entries as Entry[]).entries())
-      for (const name of entry[7] ?? []) owners.set(name, ownerOf(entry, line, entryIndex) ?? '')
+    for (const entry of entries as Entry[]) for (const name of entry[7] ?? []) owners.set(name, entry[8] ?? '')
   })
   return owners
 }

@@ -84,7 +84,8 @@ export class ResultFolder {
     return written.files.has(TABLE_FILE) && [...written.files.keys()].every((name) => written.isIntact(name))
   }
 
-  get #isLegacyLayout(): boolean {
+  /** Whether the map has results, but no manifest of their files. */
+  get #isUnrecorded(): boolean {
     return !this.written.isRecorded && existsSync(join(this.#dir, 'outputs'))
   }
 
@@ -92,14 +93,14 @@ export class ResultFolder {
   async check(): Promise<void> {
     const { written } = this
     const userFile = SUMMARY_FILES.find((name) => !written.files.has(name) && written.isTaken(name))
-    if (userFile === undefined || this.#isLegacyLayout || (await this.#hasTable())) return
+    if (userFile === undefined || this.#isUnrecorded || (await this.#hasTable())) return
     const message = `${written.pathOf(userFile)} was not written by this map: move it away, or choose another directory with --output`
     throw new WorkloadError('map', 'DIFFERS', message)
   }
 
-  /** Migrates results of 0.3.0: adds their files to the manifest while the journal still lists them. */
-  async upgrade(): Promise<void> {
-    if (!this.#isLegacyLayout) return
+  /** Adds the files of unrecorded results to the manifest, while the journal still lists them. */
+  async adoptUnrecorded(): Promise<void> {
+    if (!this.#isUnrecorded) return
     const { written } = this
     for (const [name, owner] of filesInJournal(this.#dir))
       written.adopt(name, { owner, path: name.replace(/^\w+\/(piece-[\d-]+\/)?/, ''), keep: 'always' })
@@ -121,7 +122,7 @@ export class ResultFolder {
   async open(): Promise<void> {
     const { written } = this
     await this.check()
-    await this.upgrade()
+    await this.adoptUnrecorded()
     // The directory was used by another map, or by this one before it was removed.
     if (!SUMMARY_FILES.some((name) => written.isIntact(name)) && (await this.#hasTable()))
       for (const name of ALL_RESULTS) await written.moveToBackup(name)

@@ -1,6 +1,6 @@
 """Does pieces of a map, one after the other, and keeps each result until the requester's node has it on its disk.
 
-It travels with the program, so it always speaks the same language as that node, whatever version of Swarm runs here. The
+It is uploaded with the program, and a map keeps it until its command is run again, also across an update of Swarm. The
 node asks over HTTP, through the port of the job:
 
 - `POST /pieces` brings pieces: a line of JSON for each, followed by its standard input. Each has a name like `12-7`, which is

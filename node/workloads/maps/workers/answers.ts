@@ -87,7 +87,7 @@ export function parseAfterLoopReport(body: Buffer): { problem: string | undefine
   return { problem: problemAfterLoop(fields), warnings: textsIn(fields['warnings']) }
 }
 
-/** The pieces that a worker gave back. The worker of a map from 0.6.0 names none. */
+/** The pieces that a worker gave back. A map keeps the worker that it was submitted with, which may name none. */
 export function parseRecalled(body: Buffer): number[] {
   const pieces = tryParseJsonObject(body)?.['pieces']
   return Array.isArray(pieces) ? pieces.filter((piece) => typeof piece === 'number') : []
