@@ -8,7 +8,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 
 /** A file that is binary, or in an unsupported encoding. */
 export class TextFileError extends SwarmError<'ERR_TEXT_FILE'> {
-  override readonly hint: string = 'save it as UTF-8, in an editor or with iconv; in Excel, choose "CSV UTF-8"'
+  override readonly hint: string = 'save it as UTF-8, without NUL bytes; in Excel, choose "CSV UTF-8"'
   /** The message without the file's name. */
   readonly problem: string
   readonly line: number

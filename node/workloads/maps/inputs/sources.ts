@@ -209,12 +209,21 @@ async function checkIsSplittableText({ path, name }: InputFile): Promise<void> {
     throw mapInputError(
       `${name} is a ${format} file, and --chunk splits lines of text: decompress it first, or omit --chunk`
     )
+  const text = lossyText(start)
   try {
-    if (encodingOf(start) === 'utf-8') refuseNul(lossyText(start), name)
+    if (encodingOf(start) === 'utf-8') refuseNul(text, name)
     else for await (const _ of decodeStream(createReadStream(path), name));
   } catch (error) {
     throw error instanceof TextFileError ? mapInputError(`${error.message}; ${error.hint}`) : error
   }
+  // The whole file would be one piece, or only a header.
+  if (/\r./.test(text) && !(await hasLineFeed(path)))
+    throw mapInputError(`the lines of ${name} end in CR, which --chunk does not split at: convert it with mac2unix`)
+}
+
+async function hasLineFeed(path: string): Promise<boolean> {
+  for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) if (chunk.includes('\n')) return true
+  return false
 }
 
 export function mapInputError(message: string): WorkloadError {

@@ -30,6 +30,11 @@ test('each chunk of a table has the header and whole rows, also in UTF-16', asyn
   for (const content of ['', 'a,b', 'a,b\n']) t.deepEqual((await cut(t, content)).texts, [])
 })
 
+test('a table with classic Mac line endings is refused, and a CR within a line is kept', async (t) => {
+  await t.throwsAsync(cut(t, 'a,b\r1,2\r3,4\r'), { message: /the lines of t\.csv end in CR/ })
+  t.deepEqual((await cut(t, 'a\rb\n1\n')).texts, ['a\rb\n1\n'])
+})
+
 test('another header makes every piece another one', async (t) => {
   const before = await cut(t, 'a,b\n1,2\n3,4\n5,6\n')
   const after = await cut(t, 'b,a\n1,2\n3,4\n5,6\n')
