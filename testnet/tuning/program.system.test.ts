@@ -1,5 +1,4 @@
 /** The fine-tuning program, unsplit and split, against plain transformers and PEFT. */
-import { execFileSync } from 'node:child_process'
 import { globSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
@@ -7,7 +6,6 @@ import { openJobApi } from '../../node/files/job-api/_listener.ts'
 import { jsonOf, reply } from '../../node/files/job-api/route.ts'
 import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
-import { missingCommits } from '../local/_releases.ts'
 import { until } from '../local/process.ts'
 import type { Ranks } from '../sync/ranks.ts'
 import {
@@ -210,17 +208,6 @@ test('a conversation is one row unless each answer gets one, and is shown before
   for (const file of globSync(`${lab.data}/model/*.safetensors`)) rmSync(file)
   t.regex(await failure(t, lab, {}), /^(1 ?<end>⟦2 ?<end>⟧){20}$/m)
 })
-
-test(
-  'a copy of the finetune.py of Swarm 0.5.0 works with these modules',
-  async (t) => {
-    const lab = await labOf('llama')
-    const EDITED_COPY = join(lab.data, 'finetune.py')
-    writeFileSync(EDITED_COPY, execFileSync('git', ['show', 'ecfb8f60:./finetune.py'], { cwd: TUNING_PROGRAM_DIR }))
-    sameLosses(t, await lab.tune({ env: { EDITED_COPY } }), await lab.reference())
-  },
-  missingCommits.length > 0 ? 'needs the history of the repository' : noSandbox
-)
 
 test('a split refuses models that it would train wrongly', async (t) => {
   const lab = await labOf('llama')

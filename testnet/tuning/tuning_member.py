@@ -89,11 +89,9 @@ def main(storage: str) -> dict[str, Any]:
     vars(swarm.data).update(names=lambda: list(files), files=lambda name: iter([files[name]]), wait_all=folder)
     vars(swarm).update(report=lambda step, **_: steps.append(step))
     bitsandbytes.nn.modules.has_avx512bf16 = lambda: True  # The program must avoid what it does on such CPUs.
-    if "SWARM_SPLIT_LAYERS" not in os.environ:
-        sys.modules["_swarm_weights"] = None  # type: ignore[assignment]  # Providers with Swarm 0.4.0 lack it.
 
     sys.path.insert(0, str(PROGRAM))
-    program = runpy.run_path(os.environ.get("EDITED_COPY") or str(PROGRAM / "finetune.py"))
+    program = runpy.run_path(str(PROGRAM / "finetune.py"))
     if "STALL_AT" in os.environ and int(os.environ["RANK"]) == int(os.environ["WORLD_SIZE"]) - 1:
         stall(program, *os.environ["STALL_AT"].split())
     imports_kib = memory_kib("VmRSS")

@@ -20,6 +20,7 @@ import torch
 from transformers import AutoTokenizer
 
 import swarm
+from _swarm_weights import Weights
 
 from .adapter import Adapter
 from .group import Group
@@ -110,9 +111,6 @@ class Export:
     def _source(self, lora: Any) -> Any:
         if not self._group.is_split:
             return lora.Folder(Path(swarm.data.wait_all(os.environ["BASE_DATA"])))
-        # Providers that cannot split lack this module.
-        from _swarm_weights import Weights
-
         return Weights(os.environ["BASE_DATA"])
 
 

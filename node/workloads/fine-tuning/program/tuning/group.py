@@ -94,7 +94,6 @@ class Group:
 
 
 def _watch_for_hangs() -> None:
-    # Only a job's sandbox has this module.
     from _swarm_watchdog import watch_thread
 
     watch_thread(lambda stack: any(call.startswith(WAITING_MODULES) for call in stack))

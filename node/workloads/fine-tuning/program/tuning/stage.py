@@ -11,19 +11,18 @@ import os
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 import torch
 from accelerate import init_empty_weights
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer, BitsAndBytesConfig
 
 import swarm
+from _swarm_weights import Weights
 
 from .batches import MicroBatch
 from .group import Group
-
-if TYPE_CHECKING:
-    from .shards import Shards
+from .shards import Shards
 
 ARCHITECTURES = Path(__file__).parent.parent / "architectures.json"
 EMBEDDING, HEAD = "model.embed_tokens.weight", "lm_head.weight"
@@ -74,9 +73,6 @@ class Stage:
         return AutoModelForCausalLM.from_pretrained(source, device_map={"": self.device}, **options)
 
     def _load_layers(self, group: Group) -> Any:
-        # Providers that cannot split lack a module that this imports.
-        from .shards import Shards
-
         shards = Shards(os.environ["BASE_DATA"])
         config = AutoConfig.from_pretrained(shards.folder, local_files_only=True)
         _check_split(config, group.partition)
@@ -118,8 +114,6 @@ def load_tokenizer(group: Group) -> tuple[Any, Any]:
     """Returns the tokenizer and the text model's config. Does not wait for the weights."""
     is_local = "BASE_DATA" in os.environ
     if group.is_split:
-        from _swarm_weights import Weights
-
         source = str(Weights(os.environ["BASE_DATA"]).small_files())
     else:
         # Opening a file of a dataset waits only for that file.
