@@ -136,6 +136,7 @@ export type Report =
     }
   /** A member's step measurements: the number of finished steps, and the compute time of a typical one. */
   | { type: 'stepsMeasured'; job: JobId; attempt: number; peer: PeerId; step: number; computeMs: number }
+  | OutdatedPeer
   | { type: 'unreachable'; peer: PeerId; messageType: string; job: JobId; attempt: number; reason: string }
   /**
    * The tunnel device, keys and network namespace exist. The sandbox may still be starting; `startWork` waits for it.
@@ -218,3 +219,16 @@ export type Report =
    * pointless.
    */
   | { type: 'resultFetched'; job: JobId; attempt: number; missing: Output[]; isFinal?: boolean }
+
+/**
+ * A message from or to a peer was dropped, because the peer's release is too old. `asked` and `have` are display text:
+ * the release that it needs, and its version and name.
+ */
+export interface OutdatedPeer {
+  type: 'outdated'
+  peer: PeerId
+  job: JobId
+  attempt: number
+  asked: string
+  have: string
+}

@@ -100,6 +100,7 @@ const REQUESTER_REPORTS: ReadonlySet<Report['type']> = new Set([
 
 const SHARED_REPORTS: ReadonlySet<Report['type']> = new Set([
   'unreachable',
+  'outdated',
   'peerSlow',
   'peerGone',
   'peersRemoved',

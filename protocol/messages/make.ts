@@ -1,5 +1,13 @@
 /** Constructors that fill in the defaults of refusals and outcomes. */
-import type { EndCause, AttemptRef, Outcome, PeerId, Refusal, Reason } from './messages.ts'
+import {
+  type EndCause,
+  type AttemptRef,
+  type Outcome,
+  type PeerId,
+  type Refusal,
+  type Reason,
+  RefusalCode
+} from './messages.ts'
 
 /** Why a request is refused. `final` defaults to true, which means that retrying is pointless. */
 export type RefusalReason = Pick<Refusal, 'code' | 'closure'> &
@@ -7,6 +15,15 @@ export type RefusalReason = Pick<Refusal, 'code' | 'closure'> &
 
 export function refusal(of: Refusal['of'], { job, attempt }: AttemptRef, reason: RefusalReason): Refusal {
   return { type: 'refusal', job, attempt, of, field: '', asked: '', have: '', retryAfterMs: 0, final: true, ...reason }
+}
+
+/**
+ * Refuses a request between two releases that do not work together. The closure makes a queued job wait for the update.
+ * Every release must be able to read this message.
+ */
+export function outdatedRefusal(of: Refusal['of'], about: AttemptRef & Pick<Refusal, 'asked' | 'have'>): Refusal {
+  const { asked, have } = about
+  return refusal(of, about, { code: RefusalCode.outdated, field: 'swarm', asked, have, closure: { isPaused: true } })
 }
 
 /** An outcome that does not come from the program's exit. */

@@ -170,6 +170,7 @@ export const RefusalCode = {
   holdExpired: 'hold-expired',
   superseded: 'superseded',
   notMember: 'not-member',
+  outdated: 'outdated',
   badRequest: 'bad-request'
 } as const
 

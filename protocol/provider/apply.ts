@@ -20,6 +20,8 @@ export function apply(state: ProviderState, record: ProviderRecord): ProviderSta
     return { ...state, table: withAccount(state.table, record.channel, { voucher: record.voucher }) }
   if (record.type === 'provider/claimSeen')
     return { ...state, table: withAccount(state.table, record.channel, { earnedMicro: record.claimedMicro }) }
+  if (record.type === 'provider/outdatedSeen')
+    return { ...state, table: { ...state.table, outdatedAt: record.outdatedAt } }
   const table =
     record.type === 'provider/leaseErased'
       ? applyErased(state.table, record.lease, record.requester)

@@ -151,6 +151,8 @@ type ChannelRecord = JournalRecord & { channel: Channel } & (
     | { type: 'provider/claimSeen'; claimedMicro: number }
   )
 
+type OutdatedRecord = JournalRecord & { type: 'provider/outdatedSeen'; outdatedAt: Readonly<Record<PeerId, number>> }
+
 /** A change of in-memory state, which is applied but not journaled. */
 export interface VolatileRecord {
   type: 'provider/liveChanged'
@@ -158,4 +160,4 @@ export interface VolatileRecord {
   change: Partial<ProviderLive>
 }
 
-export type ProviderRecord = DurableRecord | ChannelRecord | VolatileRecord
+export type ProviderRecord = DurableRecord | ChannelRecord | OutdatedRecord | VolatileRecord

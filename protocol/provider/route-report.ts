@@ -26,6 +26,7 @@ import { rows } from './units.ts'
 import { noteGone } from './gang/outage.ts'
 import { onPeersRemoved } from './removal/removal.ts'
 import { onMemberDrained } from './gang/losses.ts'
+import { onOutdatedRequester } from './update/outdated.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(transition: Transition, report: Report): LeaseKey[] {
@@ -45,6 +46,7 @@ export function onReport(transition: Transition, report: Report): LeaseKey[] {
   if (report.type === 'wallet') changeWallet(transition, report.wallet)
   if (report.type === 'paymentPolicy') transition.updateLive({ isPrivate: report.isPrivate })
   if (report.type === 'pool') onPoolReport(transition, report.input)
+  if (report.type === 'outdated') onOutdatedRequester(transition, report.peer)
   if (report.type === 'peerSlow') noteSlow(transition, report.peer)
   if (report.type === 'peerGone') for (const each of rows(transition)) noteGone(transition, each, report.peer)
   return 'lease' in report ? onLeaseReport(transition, report) : []

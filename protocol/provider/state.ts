@@ -200,6 +200,8 @@ export interface ProviderTable {
   copies: Record<LeaseKey, Copy>
   /** Introductions by this peer whose use is not known yet, by job. Absent before the first. */
   introductions?: Readonly<Record<JobId, Issued>>
+  /** When each requester with a lease here was last seen to need an update. Absent if none ever was. */
+  outdatedAt?: Readonly<Record<PeerId, number>>
   /** Payment channel accounts, keyed by `channelKey`. Absent before the first payment. */
   channels?: Readonly<Record<string, ChannelAccount>>
 }

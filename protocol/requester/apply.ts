@@ -252,6 +252,7 @@ function resetOnStateEntry(live: JobLive, job: Job): JobLive {
       ...(live.waits && { waits: undefined }),
       ...(live.parked && { parked: undefined }),
       ...(live.demanded && { demanded: undefined }),
+      ...(live.outdatedLead && { outdatedLead: undefined }),
       ...(live.unreachableSinceAt !== undefined && { unreachableSinceAt: undefined })
     }
   return live

@@ -74,6 +74,7 @@ import {
   onWindow
 } from './placing/bidding.ts'
 import { repeatOffer, submitJob } from './placing/offer.ts'
+import { onOutdatedProvider } from './update/outdated.ts'
 
 /** The returned object holds no state. Its timer keys begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
@@ -240,6 +241,7 @@ function onReport(transition: Transition, report: Report): void {
   if (report.type === 'stepsMeasured') return onStepsMeasured(transition, report)
   if (report.type === 'contacts') return onContacts(transition, report.contacts)
   if (report.type === 'jobRules') return onJobRules(transition, report.job, report.rules)
+  if (report.type === 'outdated') return onOutdatedProvider(transition, report)
   if (report.type === 'peerSlow') return noteSlowLead(transition, report.peer)
   if (report.type === 'peerGone') return noteGoneLead(transition, report.peer)
   const change = stateChangeFrom(report, transition.at)

@@ -19,6 +19,7 @@ import type {
   Requirements,
   Signed
 } from '../messages/messages.ts'
+import { RefusalCode } from '../messages/messages.ts'
 import type { PoolStatus } from '../messages/pool.ts'
 import { NO_CONTACTS, withPoolProviders } from './audience.ts'
 import type { Job } from './job.ts'
@@ -114,6 +115,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
   /** Set while the lead is silent: when it was last heard (wall clock). */
   unreachableSinceAt?: number | undefined
+  /** Set while the lead needs an update: its version and name, and when that was last seen. */
+  outdatedLead?: { have: string; monoMs: number } | undefined
   /** The other members that the lead or this peer cannot reach, and since when (wall clock). */
   unreachableMembers?: Readonly<Record<PeerId, number>>
   /** Since when each member has not confirmed that it hears the lead. */
@@ -162,6 +165,8 @@ export interface WaitForBusy {
   calls: number
   /** How many of the `busy` providers are in fact closed, and when the first of them opens for this job. */
   closed?: { paused: number; outsideHours: number; opensAt?: number }
+  /** The version and name of each `busy` provider that in fact waits for an update of its own or of this node. */
+  outdated?: string[]
   untilAt?: number
   pools?: AwaitedPool[]
   queue?: JobQueue
@@ -359,6 +364,8 @@ export function funnelOf(
     refused[code] = (refused[code] ?? 0) + 1
     if (field !== '') firsts[code] ??= { field, asked, have }
   }
+  const outdated = outdatedIn(refusals)
+  if (firsts.outdated !== undefined) firsts.outdated = { ...firsts.outdated, have: outdated.join(', ') }
   // Gossip can bring bids before the lookup has counted any provider.
   const answered = new Set([...Object.keys(live.bids), ...Object.keys(live.refused)]).size
   const nonProviders = answers.length - refusals.length
@@ -380,6 +387,15 @@ export function funnelOf(
     mismatches: firsts,
     examples: Object.fromEntries(Object.entries(firsts).map(([code, fields]) => [code, mismatchText(fields)]))
   }
+}
+
+/** How many outdated machines a job names. */
+const MAX_OUTDATED_NAMES = 16
+
+/** The versions and names of the machines that these refusals ask to update. */
+export function outdatedIn(refusals: readonly Refusal[]): string[] {
+  const names = refusals.filter(({ code }) => code === RefusalCode.outdated).map(({ have }) => have)
+  return [...new Set(names)].slice(0, MAX_OUTDATED_NAMES)
 }
 
 /** All rules that restrict a job's providers. */

@@ -4,13 +4,13 @@
  */
 import { MAX_BUSY_MS, PROVIDER_WAIT_MS, RESTART_SEARCH_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
-import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
+import { EndCause, type JobId, type PeerId, type Refusal, RefusalCode } from '../messages/messages.ts'
 import { retryAttempt } from './attempt.ts'
 import { type Job, memberOf, queuedAt } from './job.ts'
 import { fewestNodes, restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
 import { bestQueue, PLACING_STATES } from './queues.ts'
-import type { WaitForBusy } from './state.ts'
+import { outdatedIn, type WaitForBusy } from './state.ts'
 import type { Transition } from './transition.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
@@ -142,10 +142,12 @@ export function waitForBusy(
     problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
   )
   const queue = bestQueue(job, busy)
+  const outdated = outdatedIn(busy.map(([, answer]) => answer))
   const waits = {
     busy: busy.length,
     calls,
     ...closedField(busy, transition.at.wallMs),
+    ...(outdated.length > 0 && { outdated }),
     ...(queue && { queue }),
     ...(pools.length > 0 && { pools }),
     ...(leftMs > 0 ? { untilAt: transition.at.wallMs + leftMs } : {})
@@ -163,7 +165,7 @@ export function waitForBusy(
 }
 
 function closedField(busy: Array<[PeerId, Refusal]>, wallMs: number): Pick<WaitForBusy, 'closed'> {
-  const closures = busy.flatMap(([, { closure }]) => closure ?? [])
+  const closures = busy.flatMap(([, { code, closure }]) => (code === RefusalCode.outdated ? [] : (closure ?? [])))
   if (closures.length === 0) return {}
   const paused = closures.filter(({ isPaused }) => isPaused).length
   const opensAt = Math.min(...closures.map((closure) => closure.opensAt ?? Infinity))

@@ -8,6 +8,7 @@ import type { Copy, LeaseRow } from '../state.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { CopyPhase } from '../gang-phases.ts'
+import { keepsForUpdate } from '../update/outdated.ts'
 
 /**
  * Accepts a Result that names this peer as a holder. If this peer is also the requester, the requester state machine
@@ -60,8 +61,9 @@ export function onCopyKept(transition: Transition, copy: Copy): void {
 
 /** Removes the copy after its retention time, or else retries the download. */
 export function onCopyTimer(transition: Transition, copy: Copy): void {
-  if (transition.at.wallMs - copy.keptAt >= copy.retentionMs) return dropCopy(transition, copy)
-  keepCopy(transition, copy.lease)
+  const { lease, requester, keptAt, retentionMs } = copy
+  if (transition.at.wallMs - keptAt < retentionMs) return keepCopy(transition, lease)
+  if (!keepsForUpdate(transition, timerKey('copy', lease), requester, retentionMs)) dropCopy(transition, copy)
 }
 
 /** Drops the copy once the requester has acknowledged the result, directly or through the lead. */

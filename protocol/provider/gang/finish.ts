@@ -33,6 +33,7 @@ import { unbilledUsage } from '../units.ts'
 import { othersContinueWithoutSelf } from '../lease/drop-out.ts'
 import { isReturned } from '../../messages/roster.ts'
 import { outageLimitMs } from './outage.ts'
+import { keepsForUpdate } from '../update/outdated.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
@@ -297,8 +298,10 @@ export function onGangTimer(transition: Transition, gang: Gang): void {
   const { lease, epoch, phase, commit } = gang
   if (phase === GangPhase.finishing) return giveUpStragglers(transition, gang)
   const isRetentionOver = transition.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
-  if (phase === GangPhase.serving || (phase === GangPhase.keeping && isRetentionOver))
+  if (phase === GangPhase.serving || (phase === GangPhase.keeping && isRetentionOver)) {
+    if (keepsForUpdate(transition, timerKey('gang', lease), gang.requester, commit.terms.retentionMs)) return
     return closeGang(transition, gang)
+  }
   if (phase === GangPhase.keeping) return keepOutputs(transition, lease)
   if (phase === GangPhase.closed) transition.record({ type: 'provider/gangForgotten', lease, epoch })
 }

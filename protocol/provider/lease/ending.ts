@@ -35,6 +35,7 @@ import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
 import { reasonFrom } from '../../messages/make.ts'
 import { passTurn } from '../bidding/fair-share.ts'
+import { keepsForUpdate } from '../update/outdated.ts'
 
 interface EndLeaseOptions {
   /** Replaces the usage that this process has counted. */
@@ -301,6 +302,9 @@ export function ackedRetentionMs({ end }: LeaseRow): number {
 
 /** Removes a lease once no retransmitted message about it can arrive any more. */
 export function forgetLease(transition: Transition, row: LeaseRow): void {
+  const isUnacked = row.phase === LeasePhase.ended && !row.acked.includes(row.requester)
+  const key = timerKey('phase', row.lease)
+  if (isUnacked && keepsForUpdate(transition, key, row.requester, unackedRetentionMs(row))) return
   transition.record({ type: 'provider/leaseForgotten', lease: row.lease, epoch: row.epoch })
   transition.clearTimers(row.lease, 'leaseEnd')
 }

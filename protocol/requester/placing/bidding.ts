@@ -89,11 +89,14 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
 /** A refused offer. Other refusals go to the phase that sent the request. */
 export function onOfferRefused(transition: Transition, message: Signed<Refusal>): void {
   const job = offeredJob(transition, message.body.job, message.body.attempt)
-  if (job === undefined) return
+  if (job !== undefined) noteOfferRefused(transition, job, message.from, message.body)
+}
+
+export function noteOfferRefused(transition: Transition, job: Job, from: PeerId, body: Refusal): void {
   // A closed provider's later refusals only repeat its answer, or report the job's position.
-  if (transition.live(job.job).refused[message.from]?.closure !== undefined) return
-  transition.note(job.job, 'refused', message.from, message.body)
-  transition.emit(job, 'job:refused', refusalFields(message))
+  if (transition.live(job.job).refused[from]?.closure !== undefined) return
+  transition.note(job.job, 'refused', from, body)
+  transition.emit(job, 'job:refused', refusalFields({ from, body }))
   closeWhenDone(transition, job)
 }
 
@@ -223,7 +226,7 @@ function awaitsVolumeHolder(transition: Transition, { job, spec }: Job, { ranked
 }
 
 /** The fields of a `job:refused` event. */
-export function refusalFields(message: Signed<Refusal>): Record<string, unknown> {
+export function refusalFields(message: Pick<Signed<Refusal>, 'from' | 'body'>): Record<string, unknown> {
   const { of, code, field, asked, have, retryAfterMs, final } = message.body
   return { peer: message.from, of, code, field, asked, have, retryAfterMs, final }
 }

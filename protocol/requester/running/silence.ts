@@ -9,7 +9,7 @@ import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Transition } from '../transition.ts'
 import { failOver } from './amendment.ts'
-import { awaitsLead, toleratedSilenceMs, noteIfUnreachable } from './unreachable.ts'
+import { awaitsLead, awaitsUpdate, toleratedSilenceMs, noteIfUnreachable } from './unreachable.ts'
 import { isLeadGone, leadOutageMs, watchLinks } from './outage.ts'
 import { isRestartableAndUnattended, MAX_LATE_PROBES, MAX_PROBES, probePeers, probeTargets } from './probes.ts'
 
@@ -60,7 +60,7 @@ export function watchMembers(transition: Transition, job: Job): void {
     return loseLead(transition, job.job, EndCause.driverLost, silence, true)
   // Poll the lead: if it has come back online without the job, it sends nothing unless it is asked.
   const isPollDue = silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS
-  if (gang.maxSilenceMs !== undefined && isPollDue) askStatus(transition, job)
+  if (isPollDue && (gang.maxSilenceMs !== undefined || awaitsUpdate(transition, job, gang))) askStatus(transition, job)
   const mayProbe = !isOverdue || (awaitsStandby && (isPollDue || !isCutOff))
   if (mayProbe && !isRecent(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], isRecent))
     probePeers(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_PROBES : MAX_PROBES)
@@ -88,6 +88,7 @@ interface Silence {
 /** Whether the lead is lost. */
 function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silence): boolean {
   const { silentMs, missingMs, isOverdue, isMissed } = silence
+  if (awaitsUpdate(transition, job, gang)) return false
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
   if (isRestartableAndUnattended(job)) return isOverdue && shouldRestart(transition, job, gang, silence)

@@ -1,5 +1,5 @@
 /** Tracks an unreachable lead (`driver` in fields), and decides how long its job waits for it (README, section 9). */
-import { FINISH_MS, LOST_MS } from '../../limits.ts'
+import { CUT_OFF_MS, FINISH_MS, LOST_MS } from '../../limits.ts'
 import type { Message, PeerId, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -42,8 +42,11 @@ export function poolOfSilentLead(transition: Transition, job: Job): PeerId | und
 /** Any message from the lead about the job shows that it is back. */
 export function noteIfBack(transition: Transition, { from, body }: Signed<Message>): void {
   const job = 'job' in body ? transition.state.jobs[body.job] : undefined
-  if (job?.spec.outlastsSilence === undefined) return
+  if (job === undefined) return
   const gang = gangOf(job)
+  if (gang?.driver === from && transition.live(job.job).outdatedLead !== undefined)
+    transition.markHeard(job.job, [from], { outdatedLead: undefined, leadBackMonoMs: transition.at.monoMs })
+  if (job.spec.outlastsSilence === undefined) return
   // There are no regular heartbeats before the start or after the end.
   const isQuiet = job.state === JobState.forming || job.state === JobState.fetching
   const { standbys, hasBeenAway } = transition.live(job.job)
@@ -61,6 +64,17 @@ export function noteIfBack(transition: Transition, { from, body }: Signed<Messag
   transition.emit(job, 'job:reachable', { peer: from })
 }
 
+/**
+ * Whether the lead is there, but needs an update before it can report. It may hold the result, so the job waits for as
+ * long as the lead would keep that, and through the lead's restart.
+ */
+export function awaitsUpdate(transition: Transition, job: Job, { committedAt, terms }: Gang): boolean {
+  const { monoMs, wallMs } = transition.at
+  const { outdatedLead } = transition.live(job.job)
+  if (outdatedLead === undefined || job.stopAsked || monoMs - outdatedLead.monoMs > CUT_OFF_MS) return false
+  return wallMs - committedAt < terms.termMs + terms.retentionMs
+}
+
 /** Whether files are missing only because the lead is unreachable. A reachable lead retransmits its Result. */
 export function awaitsDownload(transition: Transition, job: Job, gang: Gang): boolean {
   return leadSilentMs(transition, job, gang) > FINISH_MS && awaitsLead(transition, job)
@@ -69,6 +83,7 @@ export function awaitsDownload(transition: Transition, job: Job, gang: Gang): bo
 /** Whether to keep waiting on an overdue job, which may have succeeded at a lead that could not report it yet. */
 export function awaitsLead(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
+  if (gang !== undefined && awaitsUpdate(transition, job, gang)) return true
   const toleratedMs = gang === undefined ? 0 : toleratedSilenceMs(job, gang)
   if (gang === undefined || toleratedMs === 0 || transition.live(job.job).leadGoneAttempt === job.attempt) return false
   noteIfUnreachable(transition, job, gang)
