@@ -12,6 +12,7 @@ import { scenarioJsonSchema } from '../testnet/experiment/schema.ts'
 import { CLIENT_TYPES, clientTypes } from './client-types.ts'
 import { pythonFields } from './python-fields.ts'
 import { ROOT } from './root.ts'
+import { pythonRelease } from './python-release.ts'
 
 /** The path and generator of each file. */
 const FILES: ReadonlyArray<readonly [string, () => string]> = [
@@ -21,6 +22,7 @@ const FILES: ReadonlyArray<readonly [string, () => string]> = [
   ['node/app/cli/tune/study.schema.json', () => schemaText(studyJsonSchema)],
   ['testnet/experiment/scenario.schema.json', () => schemaText(scenarioJsonSchema)],
   ['node/python/swarm/_client/fields.py', pythonFields],
+  ['node/python/swarm/_client/oldest_release.py', pythonRelease],
   [CLIENT_TYPES, clientTypes]
 ]
 

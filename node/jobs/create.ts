@@ -314,6 +314,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   // Handles streams from other nodes. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
     ...parts,
+    outdated: p2p.outdated,
     measure: async (from) => hosting.measure(from),
     promises: (request, from) => promises.handleRequest(request, from),
     service: routePeerRequests({

@@ -122,6 +122,7 @@ const WaitingSchema = z.object({
     .object({ ...all(Count, 'paused', 'outsideHours'), opensAt: Count.optional() })
     .optional()
     .describe('how many of them are closed, and when the first opens for this job'),
+  outdated: z.array(z.string()).optional().describe('the versions and names of the machines that need `swarm update`'),
   calls: Count.describe('how many of them have queued the job'),
   why: z.string(),
   untilAt: Count.optional().describe('when the job stops waiting'),
@@ -203,6 +204,7 @@ export const JobSchema = z.object({
     .optional()
     .describe('set while the sandbox of a failed program is kept for debugging'),
   unreachableSinceAt: Count.optional().describe("set while the job's lead is silent: when it was last heard"),
+  outdatedLead: z.string().optional().describe('set while the lead needs `swarm update`: its version and name'),
   mayRestart: z.literal(true).optional().describe('set with `unreachableSinceAt` if another provider may take over'),
   waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools'),
   unpayable: z

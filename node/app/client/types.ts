@@ -961,6 +961,8 @@ export interface JobState {
     | undefined
   /** set while the job's lead is silent: when it was last heard */
   unreachableSinceAt?: number | undefined
+  /** set while the lead needs `swarm update`: its version and name */
+  outdatedLead?: string | undefined
   /** set with `unreachableSinceAt` if another provider may take over */
   mayRestart?: true | undefined
   /** set while the job waits for busy providers or for pools */
@@ -976,6 +978,8 @@ export interface JobState {
               opensAt?: number | undefined
             }
           | undefined
+        /** the versions and names of the machines that need `swarm update` */
+        outdated?: Array<string> | undefined
         /** how many of them have queued the job */
         calls: number
         why: string

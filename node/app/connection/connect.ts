@@ -5,7 +5,7 @@ import { LEVELS, ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import type { Config, LoadedConfig } from '../../core/config/index.ts'
 import type { Command } from 'commander'
 import type { ClientResponse } from 'hono/client'
-import { responseJson, type ApiClient, apiClient, noteDataDir } from '../http/client.ts'
+import { anyReleaseClient, responseJson, type ApiClient, apiClient, noteDataDir } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import type { Action, CommonFlags, Invocation } from '../command/command.ts'
 import { type CliError, internalError, UsageError } from '../command/errors.ts'
@@ -67,6 +67,11 @@ export async function findNode(flags: CommonFlags, env: NodeJS.ProcessEnv): Prom
  */
 export async function connect(invocation: Pick<Invocation<unknown>, 'flags' | 'env'>): Promise<ApiClient> {
   return (await connectTo(invocation)).client
+}
+
+/** Like `connect`, but also reaches an outdated node. */
+export async function connectToAnyRelease(invocation: Pick<Invocation<unknown>, 'flags' | 'env'>): Promise<ApiClient> {
+  return anyReleaseClient((await connectTo(invocation)).socket, noteOtherVersion)
 }
 
 /** Like `connect`, but also returns the socket path. */

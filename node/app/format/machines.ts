@@ -47,7 +47,7 @@ const WARNING_TEXTS = new Map<string, string>(
     'fails-here': 'jobs fail there',
     'pool-fails': 'pool cannot start providers',
     'newer-version': 'update needs a restart',
-    outdated: 'outdated'
+    outdated: 'outdated: needs swarm update'
   } satisfies Record<(typeof SHARED_ALERTS)[number] | 'outdated', string>)
 )
 

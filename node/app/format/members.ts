@@ -4,6 +4,7 @@ import { unreachableText } from '../../core/text/unreachable.ts'
 import type { JobMember, JobView } from '../../jobs/job.ts'
 import { plain } from './text.ts'
 import { count, listed } from './units.ts'
+import { updateWaitText } from '../../core/text/waiting-for-busy.ts'
 
 type JobSize = Pick<JobView, 'nodes' | 'maxNodes' | 'totalGpus'>
 
@@ -33,7 +34,8 @@ export function memberStateText({ lost, added, unreachableSinceAt }: JobMember):
 }
 
 /** `ben unreachable for 2 min`, without a name if the job has one provider. Empty if all are reachable. */
-export function outageText({ members, unreachableSinceAt }: JobView): string {
+export function outageText({ members, unreachableSinceAt, outdatedLead }: JobView): string {
+  if (outdatedLead !== undefined) return updateWaitText(plain(outdatedLead))
   const silent = members.filter((member) => member.unreachableSinceAt !== undefined)
   const sinceAt = unreachableSinceAt ?? Math.min(...silent.flatMap((member) => member.unreachableSinceAt ?? []))
   if (sinceAt === Infinity) return ''

@@ -347,7 +347,12 @@ export function createNodeDouble(): NodeDouble {
         deputyDiskMib: 1024
       } as Config,
       host: () => ({ privileged: undefined }),
-      p2p: { self: '', addrs: () => [], dial: async () => await Promise.reject(new Error('no peers')) },
+      p2p: {
+        self: '',
+        outdated: new Map(),
+        addrs: () => [],
+        dial: async () => await Promise.reject(new Error('no peers'))
+      },
       isOwnOrFriend: () => false,
       isGuest: () => false
     },

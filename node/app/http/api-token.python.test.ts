@@ -22,7 +22,7 @@ function setUp(t: ExecutionContext, path = 'swarm.sock') {
     socket,
     file: join(dataDir, 'swarm.sock.token'),
     async serve(needsToken: boolean) {
-      const options = { socket, needsToken, version: '0.0.0', explain: async () => [], shutdown: async () => {} }
+      const options = { socket, needsToken, version: '99.0.0', explain: async () => [], shutdown: async () => {} }
       const server = await serveApi(node, { ...options, onFault: t.log })
       t.teardown(server.close)
       return server

@@ -20,7 +20,7 @@ async function setUp(t: ExecutionContext) {
   const socket = join(dir, 'api.sock')
   const server = await serveApi(node, {
     socket,
-    version: '0.1.0',
+    version: '99.0.0',
     explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => faults.push(error)

@@ -1,5 +1,6 @@
 /** The CLI's client for the API: typed calls over the node's Unix socket, which throw on errors. */
 import { dirname } from 'node:path'
+import { Readable } from 'node:stream'
 import { createParser } from 'eventsource-parser'
 import type { ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
@@ -8,7 +9,7 @@ import type { ErrorBody } from '../schema/errors.ts'
 import { FILES_HEADER, fileIdentities } from './grants/same-files.ts'
 import { typedCalls } from './typed-calls.ts'
 import { type NodeRequest, type NodeResponse, unixRequest } from './unix-fetch.ts'
-import { VERSION_HEADER, versionHint } from './version.ts'
+import { outdatedNodeError, VERSION_HEADER, versionHint } from './version.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 
@@ -39,8 +40,27 @@ export function noteDataDir(socket: string, dataDir: string): void {
   dataDirs.set(socket, dataDir)
 }
 
-/** Like `unixRequest`, but also grants a confined node access to the paths in the request. */
+/** The sockets whose node has shown that it is not outdated. */
+const checkedSockets = new Set<string>()
+
+/**
+ * Like `unixRequest`, but also grants a confined node access to the paths in the request. An outdated node gets no
+ * request that changes anything, and its responses are replaced by an error.
+ */
 export async function nodeRequest(socket: string, url: string, request: NodeRequest = {}): Promise<NodeResponse> {
+  if (checkedSockets.has(socket)) return await grantingRequest(socket, url, request)
+  const isRead = (request.method ?? 'GET') === 'GET'
+  const response = isRead
+    ? await unixRequest(socket, url, request)
+    : await unixRequest(socket, 'http://localhost/v1/status', { signal: request.signal ?? null })
+  const error = outdatedNodeError(response)
+  if (error === undefined) checkedSockets.add(socket)
+  if (error === undefined && isRead) return response
+  if (response.body instanceof Readable) response.body.destroy()
+  return error === undefined ? await grantingRequest(socket, url, request) : Response.json(error, { status: 409 })
+}
+
+async function grantingRequest(socket: string, url: string, request: NodeRequest): Promise<NodeResponse> {
   const dataDir = dataDirs.get(socket) ?? dirname(socket)
   if (!CHANGES_GRANTS.test(`${request.method} ${new URL(url).pathname}`)) return await unixRequest(socket, url, request)
   if (hasRootSettings(dataDir)) {
@@ -65,13 +85,22 @@ export type ApiClient = ReturnType<typeof hc<Api>>['v1']
  * A client for the node at this socket. Each call opens a connection. `onResponse` is called as soon as a response's
  * headers arrive.
  */
-export function apiClient(socketPath: string, onResponse: (response: NodeResponse) => void = () => {}): ApiClient {
+export function apiClient(
+  socketPath: string,
+  onResponse: (response: NodeResponse) => void = () => {},
+  sendRequest: typeof grantingRequest = nodeRequest
+): ApiClient {
   const send = async (url: string, request: NodeRequest): Promise<NodeResponse> => {
-    const response = await nodeRequest(socketPath, url, request)
+    const response = await sendRequest(socketPath, url, request)
     onResponse(response)
     return response
   }
   return typedCalls(send, ['v1']) as ApiClient
+}
+
+/** For `swarm status`, `drain`, `stop` and `update`, which must also reach an outdated node. */
+export function anyReleaseClient(socketPath: string, onResponse?: (response: NodeResponse) => void): ApiClient {
+  return apiClient(socketPath, onResponse, grantingRequest)
 }
 
 /**

@@ -21,7 +21,7 @@ async function serve(t: ExecutionContext, socket: string) {
   const node = createNodeDouble()
   const server = await serveApi(node, {
     socket,
-    version: '0.1.0',
+    version: '99.0.0',
     explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.log(error)

@@ -93,6 +93,7 @@ const EXPLANATIONS: Record<
   [RefusalCode.holdExpired]: () => 'released its reservation because the reply came too late; try again',
   [RefusalCode.superseded]: () => 'has seen a newer attempt of this job',
   [RefusalCode.notMember]: () => 'is not a member of this job',
+  [RefusalCode.outdated]: () => 'runs another release than this node; run `swarm update` on the older machine',
   [RefusalCode.badRequest]: () => 'did not understand the offer; it may run another version of Swarm'
 }
 

@@ -18,6 +18,7 @@ import { unreachableText } from '../../core/text/unreachable.ts'
 import { costText } from '../format/cost.ts'
 import { priceLines } from '../job-text/prices.ts'
 import { currentMembers, memberStateText } from '../format/members.ts'
+import { updateWaitText } from '../../core/text/waiting-for-busy.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -92,6 +93,7 @@ function stateText(view: JobView): string {
   if (view.dryRun === true) return 'is a dry run, which starts nothing'
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
+  if (view.outdatedLead !== undefined) return `is ${updateWaitText(nameText(view.outdatedLead))}`
   if (view.unreachableSinceAt !== undefined)
     return `has been ${unreachableText(view.unreachableSinceAt)}, and may still be running on ${providerNames}`
   if (phase === JobPhase.finishing) return `has ended on ${providerNames}, and its files are being downloaded`

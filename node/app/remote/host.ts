@@ -16,7 +16,7 @@ import { tokenHeaders } from '../http/api-token.ts'
 import { nodeRequest } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
-import { VERSION_HEADER } from '../http/version.ts'
+import { versionOf } from '../http/version.ts'
 import { ApiError } from '../schema/errors.ts'
 import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
@@ -62,8 +62,6 @@ export async function serveRemote(invocation: Invocation<object>): Promise<numbe
   const output = { ...invocation.output, err: { ...err, line: (text = '') => err.line(`on the host: ${text.trim()}`) } }
   const claimant = await otherClaimant(nodeLocation.dataDir)
   if (claimant !== undefined && !(await isAlive(socket))) {
-    // This line is all that a client of 0.6.0 shows.
-    output.err.line(`this is ${hostname()}, and your node runs on ${claimant}`)
     process.stdout.write(`${ELSEWHERE}${claimant}\n`)
     return ExitCode.internal
   }
@@ -71,7 +69,7 @@ export async function serveRemote(invocation: Invocation<object>): Promise<numbe
   await waitForProviders(client, nodeLocation, output.err)
   const status = await client.status.$get()
   await status.arrayBuffer()
-  const [version = ''] = (status.headers.get(VERSION_HEADER) ?? '0.1.0').split(' ')
+  const version = versionOf(status)
   // A snapshot is a copy of the files that the client uploaded for a submission. Snapshots live outside the data
   // directory, because a node refuses to upload files from inside it.
   const root = `${nodeLocation.dataDir}-remote`

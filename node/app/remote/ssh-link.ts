@@ -1,7 +1,7 @@
 /** Connects to the node on an ssh host. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Duplex, type Readable } from 'node:stream'
-import { isAtLeast } from '../../../protocol/fit/nvidia.ts'
+import { isOutdatedVersion, OLDEST_RELEASE } from '../../core/release.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
 import { HOST_COMMAND, LOGIN_MARK } from './host-command.ts'
@@ -16,8 +16,6 @@ const SSH_WRAPPER =
 const GREETING_TIMEOUT_MS = 5 * 60_000
 const SLOW_LOGIN_MS = 30_000
 const STARTUP_ADVICE = "check that your shell's startup files there neither wait for input nor start another shell"
-/** A node ignores job fields that it does not know, so `http/newer-fields.ts` checks for newer ones. */
-const OLDEST_HOST = '0.6.0'
 
 /** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
 export async function openSshLink(host: string, warn: (text: string) => void): Promise<HostLink> {
@@ -29,9 +27,13 @@ export async function openSshLink(host: string, warn: (text: string) => void): P
     throw error
   })
   const { version } = greeting
-  if (!isAtLeast(releaseOf(version), OLDEST_HOST)) {
+  if (isOutdatedVersion(version)) {
     endSsh()
-    throw hostTooOldError(host, `its node runs ${plain(version)}, and this command needs ${OLDEST_HOST}`)
+    throw internalError(
+      'ERR_HOST_TOO_OLD',
+      `Swarm on ${host} is outdated: its node runs ${plain(version)}, and this command needs ${OLDEST_RELEASE}`,
+      'run `swarm update` there'
+    )
   }
   return new HostLink(host, greeting, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
 }
@@ -76,17 +78,11 @@ export function machineAdvice(host: string, machine: string): string {
   return `use --on ${user}${machine}; if ssh cannot reach that name, give it \`ProxyJump ${host}\` in ~/.ssh/config`
 }
 
-/** `0.6.0` for `0.6.0-dev`. */
-function releaseOf(version: string): string {
-  return version.replace(/-.*/, '')
-}
-
 function startFailure(host: string, code: number | null, machine: string | undefined): CliError {
   if (machine !== undefined) {
     const problem = `${host} leads to several machines, and your work is on ${plain(machine)}`
     return internalError('ERR_HOST_START', problem, machineAdvice(host, plain(machine)))
   }
-  if (code === 2) return hostTooOldError(host, 'it does not know --on')
   if (code === 127)
     return internalError(
       'ERR_HOST_NO_SWARM',
@@ -100,8 +96,4 @@ function startFailure(host: string, code: number | null, machine: string | undef
       `check that this works: ssh ${host}`
     )
   return internalError('ERR_HOST_START', `Swarm failed on ${host} with exit code ${code}`, 'run `swarm doctor` there')
-}
-
-function hostTooOldError(host: string, why: string): CliError {
-  return internalError('ERR_HOST_TOO_OLD', `Swarm on ${host} is too old: ${why}`, 'run `swarm update` there')
 }

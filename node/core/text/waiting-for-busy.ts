@@ -7,6 +7,8 @@ export interface WaitingForBusy {
   /** The number of matching providers that are busy or closed. */
   busy: number
   closed?: { paused: number; outsideHours: number; opensAt?: number | undefined } | undefined
+  /** The versions and names of the machines that need an update. They count as busy. */
+  outdated?: string[] | undefined
   /** The number of busy providers that have queued the job, and will notify this node once they are free. */
   calls: number
   pools?: AwaitedPool[] | undefined
@@ -35,6 +37,18 @@ export function poolWaitText(waiting: WaitingForBusy | undefined, { withTime = f
 
 /** `all 7 providers are busy; the job is queued and starts when one is free` */
 export function busyText(waiting: WaitingForBusy): string {
+  const { busy, outdated = [] } = waiting
+  if (outdated.length === 0) return providersText(waiting)
+  const update = updateWaitText(outdated.join(', '))
+  return busy > outdated.length ? `${providersText({ ...waiting, busy: busy - outdated.length })}; ${update}` : update
+}
+
+/** @param machines such as `0.8.0 on tower` */
+export function updateWaitText(machines: string): string {
+  return `waiting for \`swarm update\`, because Swarm is outdated: ${machines}`
+}
+
+function providersText(waiting: WaitingForBusy): string {
   const pools = poolWaitText(waiting, { withTime: true })
   if (isPoolStarting(waiting)) return pools
   // `busy` includes the pools, so subtract them.

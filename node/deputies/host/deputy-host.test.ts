@@ -32,6 +32,7 @@ class Bench {
   friendNames: Record<string, string> = {}
   banned: string[] = []
   removed: string[] = []
+  readonly outdated = new Map<string, string>()
   level = 'full'
   now = 0
   /** How far the system's time has been set forward. */
@@ -104,7 +105,8 @@ class Bench {
         config: this.config,
         host: () => ({ privileged: { level: this.level, capabilities }, isSwept: true }),
         isOwnOrFriend: (peer: string) => this.friends.includes(peer),
-        isGuest: () => false
+        isGuest: () => false,
+        p2p: { outdated: this.outdated }
       },
       people: Object.defineProperty({}, 'contacts', { get: contacts }),
       managed: { isRemoved: (peer: string) => this.removed.includes(peer) },
@@ -251,6 +253,20 @@ for (const state of ['idle', 'failing to start', 'turned off'])
     await bench.pass(1)
     t.false(bench.has('anna'))
   })
+
+test('a deputy keeps its results while its user is outdated, and for 14 days after that', async (t) => {
+  const bench = new Bench(t)
+  await bench.use()
+  await bench.pass(10 * MINUTE_MS)
+  bench.outdated.set('anna', '0.8.0')
+  t.regex((await bench.ask('session')).response.refusal?.message ?? '', /keeps your results: run `swarm update`/)
+  await bench.pass(30 * DAY_MS)
+  bench.outdated.clear()
+  await bench.pass(13 * DAY_MS)
+  t.true(bench.has('anna'))
+  await bench.pass(DAY_MS)
+  t.false(bench.has('anna'))
+})
 
 test('a jump of the clock neither restarts a deputy, nor deletes its results, nor ends its supervision', async (t) => {
   const bench = new Bench(t)

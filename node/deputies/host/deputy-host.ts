@@ -24,6 +24,7 @@ import {
 import { isDismissed, type Role, roleOf } from './access.ts'
 import { HostedDeputy, type HostedDeputyOptions } from './hosted-deputy.ts'
 import type { HostedDeputies, HostedDeputyView } from './schema.ts'
+import { OLDEST_RELEASE } from '../../core/release.ts'
 
 const TICK_MS = 2000
 const REQUEST_TIMEOUT_MS = 20_000
@@ -74,6 +75,7 @@ export class DeputyHost {
     const reviewOne = async (user: PeerId, deputy: HostedDeputy): Promise<void> => {
       if (this.#removals.has(user)) return
       deputy.noteUptime()
+      if (this.#isOutdated(user)) deputy.keepForUpdate()
       // A former friend who is still a member must not look dismissed when the setting changes later.
       const role = roleOf(this.#options.node, user)
       const isHere = deputy.record.network === this.#config.network
@@ -157,6 +159,11 @@ export class DeputyHost {
       await settleWithin(REMOVAL_RESPONSE_MS, this.#remove(user))
       return {}
     }
+    if (request.type === 'session' && this.#isOutdated(user))
+      return refusal(
+        'failed',
+        `needs Swarm ${OLDEST_RELEASE} on your machine, and keeps your results: run \`swarm update\``
+      )
     const problem = await this.#sandboxProblem()
     if (request.type === 'use') await this.#removals.get(user)
     const role = roleOf(this.#options.node, user)
@@ -233,6 +240,10 @@ export class DeputyHost {
         .finally(() => this.#removals.delete(user))
     this.#removals.set(user, removal)
     await removal
+  }
+
+  #isOutdated(user: PeerId): boolean {
+    return this.#options.node.facilities.p2p.outdated.has(user)
   }
 
   /** Why the owner's settings keep a deputy from running. */

@@ -103,6 +103,12 @@ export class HostedDeputy {
     this.#update({ reviewedAt: now, ...(gapMs >= OUTAGE_MS && { keepsUntil: now + GRACE_MS }) })
   }
 
+  /** Its user cannot collect results before she has updated, so their retention starts anew. */
+  keepForUpdate(): void {
+    const keepsUntil = this.#options.now() + KEEP_DAYS * DAY_MS
+    if (keepsUntil - (this.#record.keepsUntil ?? 0) > HOUR_MS) this.#update({ keepsUntil })
+  }
+
   /** Stores news that is no contact, and so does not delay its deletion. */
   amend(changes: Pick<Partial<DeputyRecord>, 'role' | 'mandate'>): void {
     this.#update(changes)

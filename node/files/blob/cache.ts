@@ -244,6 +244,16 @@ export class BlobCache {
     }
   }
 
+  /** Retains a blob imported by `keep` for longer, unless it has expired. */
+  async prolong(digest: Digest, expiresAt: number): Promise<void> {
+    await this.#mutationQueue.run(async () => {
+      const [key, entry] = this.#keptCopy(digest) ?? []
+      if (key === undefined || entry === undefined || entry.keptUntilAt >= expiresAt) return
+      await replaceFile(join(this.#folder(key, entry.diskBytes), EXPIRY_FILE), String(expiresAt))
+      entry.keptUntilAt = expiresAt
+    })
+  }
+
   /** Returns a blob imported by `keep`, unless it has expired. */
   async findKept(digest: Digest): Promise<CachedBlob | undefined> {
     const kept = this.#keptCopy(digest)

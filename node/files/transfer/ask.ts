@@ -22,6 +22,7 @@ const MAX_POLL_MS = 1_000
 /** The part of the network layer that opens streams. */
 export interface Dialler {
   openStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
+  readonly outdated?: ReadonlyMap<PeerId, string>
 }
 
 /** A response whose body has not been read yet. */
@@ -29,6 +30,11 @@ export interface TransferResponse {
   reader: StreamReader
   sizeBytes: number
   headers: Record<string, string>
+}
+
+/** Nothing about a job passes to or from an outdated peer. A service still does, such as the report of its version. */
+export function isOfJob({ kind }: TransferRequest): boolean {
+  return kind !== 'service'
 }
 
 /** Sends a request and waits for the first line of its response. Rejects with `TransferError` if the node refuses. */
@@ -41,6 +47,7 @@ export async function sendTransferRequest(
   const stream = await network.openStream(to, signal)
   using _ = guardStream(stream, signal, SLOW_KINDS.includes(request.kind) ? MAX_PHASE_TIMEOUT_MS : IDLE_TIMEOUT_MS)
   try {
+    if (isOfJob(request) && network.outdated?.has(to) === true) throw new Error(`${to} needs \`swarm update\``)
     await sendLine(stream, request)
     const reader = new StreamReader(stream)
     const response = parseTransferResponse(await reader.json())

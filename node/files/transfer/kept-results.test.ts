@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from 'node:fs'
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
@@ -52,6 +53,9 @@ test('a kept result has all files of the packed one, and stays over a restart an
   t.regex(more.leftOut?.join('\n') ?? '', /^bee\/: empty directories .*\nshards\/run: executable bits .*$/)
   t.is((await readdir(dir)).length, 1, 'the unpacked files are moved, not copied')
   await t.throwsAsync(kept.keep({ ...ask, attempt: 2, keepMs: 1 }), { code: 'refused' })
+  for (const untilAt of [more.untilAt + 5000, more.untilAt]) await cache.prolong(manifest.sha256, untilAt)
+  const expiries = globSync(join(dir, '*', 'kept-until')).map((file) => Number(readFileSync(file, 'utf8')))
+  t.deepEqual(expiries, [more.untilAt + 5000], 'it can be prolonged, but not shortened')
   await cache.close()
 
   const later = await open()

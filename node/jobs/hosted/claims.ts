@@ -64,6 +64,13 @@ export class Claims {
     await this.schedule(owner, (dueAt) => dueAt && Math.max(dueAt, untilAt))
   }
 
+  /** The manifests of these requesters' stored results. */
+  async keptFor(requesters: readonly PeerId[]): Promise<Digest[]> {
+    return (await this.#entriesUnder('job/')).flatMap(([key, claim]) =>
+      requesters.includes(key.split('/')[1] ?? '') ? (JSON.parse(claim) as JobClaim).kept : []
+    )
+  }
+
   async requestersOf(job: JobId): Promise<PeerId[]> {
     return (await this.#entriesUnder(`job/${job}/`)).map(([requester]) => requester)
   }

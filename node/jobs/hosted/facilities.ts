@@ -9,7 +9,7 @@ export interface Facilities {
   config: Readonly<Config>
   /** The latest probe of this machine. `isSwept` says whether the sandboxes of earlier runs are gone. */
   host: () => { privileged: Privileged | undefined; isSwept?: boolean }
-  p2p: Pick<P2p, 'self' | 'dial' | 'addrs'>
+  p2p: Pick<P2p, 'self' | 'dial' | 'addrs' | 'outdated'>
   isOwnOrFriend: (peer: PeerId) => boolean
   /** Whether a peer uses somebody's project key here. */
   isGuest: (peer: PeerId) => boolean

@@ -17,14 +17,9 @@ import { type KnownMachines, withoutLiveFields } from './known-machines.ts'
 import { mergeQueues, type OwnJob } from './merge-queues.ts'
 import { rowIdOf } from './queue-report.ts'
 import { advertReport } from './report.ts'
-import {
-  type MachineView,
-  MAX_NAME_CHARS,
-  type NetworkQueue,
-  type Report,
-  ReportSchema,
-  type SentReport
-} from '../machine-schema.ts'
+import { type MachineView, type NetworkQueue, type Report, ReportSchema, type SentReport } from '../machine-schema.ts'
+import { isOlderVersion } from '../../core/release.ts'
+import { versionInAgent } from '../../network/p2p/peers/outdated.ts'
 
 /** How often the last contact time of connected peers is updated. */
 const WATCH_INTERVAL_MS = 5_000
@@ -248,7 +243,7 @@ export class Machines {
     const advertised = advert && ReportSchema.safeParse(advertReport(advert)).data
     if (advertised !== undefined) return advertised
     const { name, version, units } = this.#options.known.all.get(peer)?.report ?? NO_REPORT
-    const agentVersion = /^swarm\/(\S+)/.exec(this.#connected().get(peer)?.agent ?? '')?.[1]?.slice(0, MAX_NAME_CHARS)
+    const agentVersion = versionInAgent(this.#connected().get(peer)?.agent)
     return { name, version: agentVersion ?? version, units, warnings: [], notOffered: 'no-advert', isFromAdvert: true }
   }
 
@@ -312,14 +307,4 @@ export class Machines {
   async #save(): Promise<void> {
     await this.#options.known.save().catch(() => {})
   }
-}
-
-/** Compares the three numbers only, so `0.6.0-dev` is as new as `0.6.0`. */
-function isOlderVersion(version: string, other: string): boolean {
-  const [versionCore, otherCore] = [version, other].map((text) => /^\d+\.\d+\.\d+/.exec(text)?.[0])
-  return (
-    versionCore !== undefined &&
-    otherCore !== undefined &&
-    versionCore.localeCompare(otherCore, 'en', { numeric: true }) < 0
-  )
 }

@@ -13,6 +13,7 @@ import { isResultOwner, resultOwner } from '../../files/transfer/output-fetcher.
 import { expireSetupResults } from '../../lease/environment/layers/setup-results.ts'
 import type { NodeParts } from './parts.ts'
 import { Queue } from '../../core/queues.ts'
+import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 
 const SWEEP_INTERVAL_MS = 600_000
 /** Younger blobs are left alone, because a blob is written shortly before the record that refers to it. */
@@ -34,6 +35,9 @@ type Parts = Pick<
   | 'endedJobs'
   | 'interpreter'
   | 'uploadCache'
+  | 'p2p'
+  | 'claims'
+  | 'bulk'
 >
 
 /** Reacts to events, and sweeps at an interval. */
@@ -102,7 +106,16 @@ export class Housekeeping {
     this.#enqueue(async () => await endedJobs.moveOut(() => this.#state, forget))
     this.#enqueue(async () => await this.#sweep())
     this.#enqueue(async () => await this.#parts.uploadCache.sweep())
+    this.#enqueue(async () => await this.#keepForUpdates())
     this.#expireSetups()
+  }
+
+  /** An outdated requester cannot use the results that it has stored here, so they do not expire meanwhile. */
+  async #keepForUpdates(): Promise<void> {
+    const { p2p, claims, bulk, clock } = this.#parts
+    if (p2p.outdated.size === 0) return
+    for (const manifest of await claims.keptFor([...p2p.outdated.keys()]))
+      await bulk.cache.prolong(manifest, clock.wallMs() + MAX_RETENTION_MS)
   }
 
   /**

@@ -7,9 +7,14 @@ import type { Exchange } from './assembly/exchange.ts'
 import type { Foundation } from './assembly/foundation.ts'
 import type { RunningProtocol } from './assembly/interpreter.ts'
 import type { Records } from './assembly/records.ts'
+import type { Connection } from './assembly/connection.ts'
 
 export async function startUpkeep(
-  parts: Foundation & Records & Pick<RunningProtocol, 'interpreter'> & Pick<Exchange, 'uploadCache'>,
+  parts: Foundation &
+    Records &
+    Pick<Connection, 'p2p'> &
+    Pick<RunningProtocol, 'interpreter'> &
+    Pick<Exchange, 'uploadCache' | 'bulk'>,
   cleanup: AsyncDisposableStack
 ): Promise<void> {
   const { config, events, files, hosted, interpreter } = parts

@@ -204,10 +204,11 @@ const STATES_AWAITING_LEAD: readonly JobState[] = [
 
 function unreachableView(
   { state, spec }: Job,
-  { unreachableSinceAt }: JobLive
-): Pick<JobView, 'unreachableSinceAt' | 'mayRestart'> {
-  const isAwaited = STATES_AWAITING_LEAD.includes(state)
-  if (!isAwaited || unreachableSinceAt === undefined) return {}
+  { unreachableSinceAt, outdatedLead }: JobLive
+): Pick<JobView, 'unreachableSinceAt' | 'outdatedLead' | 'mayRestart'> {
+  if (!STATES_AWAITING_LEAD.includes(state)) return {}
+  if (outdatedLead !== undefined) return { outdatedLead: outdatedLead.have }
+  if (unreachableSinceAt === undefined) return {}
   return { unreachableSinceAt, ...(spec.needs.minNodes > 0 && { mayRestart: true }) }
 }
 

@@ -25,6 +25,8 @@ export interface InboxOptions {
   metrics: Metrics
   traces: Traces
   deliver: (message: Signed<Message>, via: Via) => void
+  /** False if the message's signer needs an update. */
+  mayReceive: (from: PeerId, body: Message) => boolean
   /** Records peers' timestamps, to detect clock skew. */
   clocks?: PeerClocks | undefined
   /** Whether a message that came directly from its signer is exempt from the timestamp checks. */
@@ -66,6 +68,11 @@ export class Inbox {
     if (via === 'direct') this.#options.clocks?.record(from, message.issuedAt)
     if (via === 'gossip' && (message.from === network.self || !this.#offers.isNew(message))) return 'ignore'
     for (const { peer, addrs } of addressesIn(message)) if (peer !== network.self) network.learn(peer, addrs)
+    if (!this.#options.mayReceive(message.from, message.body)) {
+      this.#drop(message.from, 'release', `${type} of an outdated peer`)
+      // `reject` would lead to a ban.
+      return 'ignore'
+    }
     this.deliver(message, via)
     return 'accept'
   }

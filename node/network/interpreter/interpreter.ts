@@ -25,6 +25,7 @@ import { assertNever } from './world.ts'
 import type { Network, TransferHandler, WorkHandler } from './world.ts'
 import type { Verdict } from '../p2p/p2p.ts'
 import type { ChannelEffect } from '../../../protocol/payment/channel.ts'
+import { ReleaseCheck } from './release-check.ts'
 
 export interface JournalPort {
   append(records: readonly JournalRecord[]): Promise<void>
@@ -66,6 +67,8 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   friends?: OutboxOptions['friends']
   /** See `OutboxOptions`. Default: none. */
   connected?: OutboxOptions['connected']
+  /** A peer's name in a message for the user. Default: its ID. */
+  nameOf?: (peer: PeerId) => string
   /** Called on a reply to a clock probe that this process did not send: another node may be using the same key. */
   onOthersAnswer?: (from: PeerId) => void
   /** Called after each journal entry is durable. */
@@ -116,8 +119,12 @@ export class Interpreter<S, R extends JournalRecord> {
       onState: options.onState
     })
     const shared = { network, networkName, clock, events, metrics, traces: this.#traces }
+    const reply = (to: PeerId, body: Message): void => this.#outbox.send(to, body, MESSAGE_TTL_MS)
+    const { nameOf = String } = options
+    const releaseCheck = new ReleaseCheck({ network, nameOf, reply, report: (report) => this.report(report) })
     this.#inbox = new Inbox({
       ...shared,
+      mayReceive: (from, body) => releaseCheck.mayReceive(from, body),
       verify,
       deliver: (message, via) => {
         const { body, from } = message
@@ -131,11 +138,12 @@ export class Interpreter<S, R extends JournalRecord> {
       },
       clocks: options.clocks,
       isTimeless: (message) => options.isTimeless?.(this.state, message) === true,
-      reply: (to, body) => this.#outbox.send(to, body, MESSAGE_TTL_MS)
+      reply
     })
     this.#outbox = new Outbox({
       ...shared,
       sign,
+      maySend: (to, body) => releaseCheck.maySend(to, body),
       report: (report) => this.report(report),
       friends: options.friends ?? (() => []),
       connected: options.connected ?? (() => []),

@@ -36,6 +36,8 @@ export interface OutboxOptions {
   metrics: Metrics
   traces: Traces
   report: ReportTo
+  /** False if the recipient needs an update. */
+  maySend: (to: PeerId, body: Message) => boolean
   /** Friends are asked directly if a lookup finds too few providers, so that their refusals explain why. */
   friends: () => NamedPeer[]
   /** Some connected peers are asked in that case too, because a paused provider has no advert. */
@@ -54,7 +56,8 @@ export class Outbox {
   }
 
   send(to: PeerId, body: Message, ttlMs: number): void {
-    const { network, events, metrics, report } = this.#options
+    const { network, events, metrics, report, maySend } = this.#options
+    if (!maySend(to, body)) return
     const bytes = this.#seal(body, ttlMs)
     this.#log(body, { to, bytes: bytes.length })
     if (to === network.self) return this.#toSelf(bytes)

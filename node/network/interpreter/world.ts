@@ -43,6 +43,7 @@ export interface Network {
   /** Records a peer's addresses. */
   learn(peer: PeerId, addrs: string[]): void
   originOf?(peer: PeerId): string
+  readonly outdated?: ReadonlyMap<PeerId, string>
 }
 
 /** Reports a result to the state machine, at any time after its effect. */

@@ -43,6 +43,7 @@ import { createRelayTransport } from './relay/relay-transport.ts'
 import { createTableRefresh } from './table-refresh.ts'
 import { createTopicPeering } from './gossip/topic-peering.ts'
 import { createWebSockets } from './websocket/transport.ts'
+import { trackOutdatedPeers } from './peers/outdated.ts'
 
 /** Shutdown timeouts for the services on top of libp2p, and for libp2p itself. */
 const STOP_SERVICES_MS = 6000
@@ -313,6 +314,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     connect: async (to, signal) => (await openStream(to, JOB_PROTOCOL, signal)).abort(new Error('not needed')),
     networkNodes: () => closest.networkNodes(),
     peers: () => views.list(),
+    outdated: trackOutdatedPeers(node),
     originOf: (peer) => originOf(node.getConnections().filter(({ remotePeer }) => remotePeer.toString() === peer)),
     reachability: () => reach.report(),
     onReach: (handler) => {

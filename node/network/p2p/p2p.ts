@@ -107,6 +107,8 @@ export interface P2p {
   /** Estimated number of nodes in the network. */
   networkNodes(): number
   peers(): PeerView[]
+  /** The connected peers that need an update, with their versions. */
+  readonly outdated: ReadonlyMap<PeerId, string>
   /** A connected peer's subnet, such as `203.0.113.0/24`. Empty if unknown. */
   originOf(peer: PeerId): string
   reachability(): Reachability

@@ -5,7 +5,7 @@ import { responseJson, type ApiClient } from '../../http/client.ts'
 import { NodeUnreachableError } from '../../http/unix-fetch.ts'
 import type { LeaseView, ProviderView } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect, nodeSelectionFlags } from '../../connection/connect.ts'
+import { connectToAnyRelease, nodeSelectionFlags } from '../../connection/connect.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -30,7 +30,7 @@ const POLL_MS = 250
 export async function drainNode(invocation: Invocation<DrainFlags>): Promise<number> {
   const { flags, output } = invocation
   const deadlineMs = deadlineOf(flags)
-  const client = await connect(invocation)
+  const client = await connectToAnyRelease(invocation)
   const { result, jobs } = await drain(client, { deadlineMs, stop: false, err: output.err })
   const nodeFlags = nodeSelectionFlags(flags)
   if (result === 'offering') throw drainCanceledError()

@@ -8,7 +8,7 @@ import { isDirect } from '../../../network/direct.ts'
 import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
 import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect, requestCommand } from '../../connection/connect.ts'
+import { connectToAnyRelease } from '../../connection/connect.ts'
 import { responseJson } from '../../http/client.ts'
 import { nodeWithDeputy } from '../places/find-deputy.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
@@ -20,7 +20,7 @@ import { usageTable } from '../../format/usage.ts'
 import { bytes, count, duration, hours } from '../../format/units.ts'
 import { momentText } from '../../../core/text/moment.ts'
 import { noPeersHint } from '../network/open.ts'
-import { type Sink, warn } from '../../terminal/output.ts'
+import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
 import { CONFIRM_COMMAND } from '../../../core/state/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
@@ -31,13 +31,17 @@ import { ReachKind } from '../../../network/reach-kind.ts'
 import { chargeText } from '../../../core/offering/price.ts'
 
 export async function showStatus(invocation: Invocation<object>): Promise<void> {
-  await showNodeStatus(invocation)
+  const { output } = invocation
+  const client = await connectToAnyRelease(invocation)
+  const status = await responseJson(client.status.$get())
+  if (output.json) printJson(output, status)
+  else printStatus(status, output)
   if ((await nodeWithDeputy(invocation)) === undefined) return
-  const { deputy } = await responseJson((await connect(invocation)).deputy.$get({ query: {} }))
-  for (const warning of deputy?.warnings ?? []) warn(invocation.output.err, plain(warning))
+  const { deputy } = await responseJson(client.deputy.$get({ query: {} }))
+  for (const warning of deputy?.warnings ?? []) warn(output.err, plain(warning))
 }
 
-const showNodeStatus = requestCommand((client) => client.status.$get()).telling((status, output) => {
+function printStatus(status: NodeStatus, output: Output): void {
   printFields(output.out, {
     ...nodeIdentityFields(output.out, status),
     ...nodeOfferFields(output.out, status),
@@ -51,7 +55,7 @@ const showNodeStatus = requestCommand((client) => client.status.$get()).telling(
     output.err.line(
       `${output.err.colors.yellow(`${severity}:`)} ${plain(text)}${fix === '' ? '' : `; see: ${plain(fix)}`}`
     )
-})
+}
 
 const NO_REPUTATION = { gaveMs: 0, roomMs: 0, providers: 0 }
 

@@ -1,6 +1,6 @@
 /** `swarm stop`: stops the node. With `--when-idle`, waits for hosted jobs to finish first. */
 import type { LogEvent } from '../../../core/events/events.ts'
-import { responseJson, type ApiClient, apiClient, serverEvents } from '../../http/client.ts'
+import { responseJson, type ApiClient, anyReleaseClient, serverEvents } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { holderOf } from '../../../core/store/holder.ts'
@@ -43,7 +43,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
     throw monitorPid === undefined
       ? nodeNotRunningError(node, flags)
       : nodeHangsError(node.dataDir, 'does not answer', monitorPid)
-  const client = apiClient(node.socket)
+  const client = anyReleaseClient(node.socket)
   const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
   const status = await responseJson(client.status.$get({}, { init })).catch((error: unknown) => {
     throw init.signal.aborted

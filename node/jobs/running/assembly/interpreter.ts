@@ -22,6 +22,7 @@ import { LateMessages } from '../late-messages.ts'
 import { Waiters } from '../waiters.ts'
 import { assertNever, type TransferEffect } from '../../../network/interpreter/world.ts'
 import type { Wallet } from '../../wallet/wallet.ts'
+import { SHOWN_ID_CHARS } from '../../../core/text/peer-id.ts'
 
 /**
  * @param state the state recovered from the journal
@@ -104,6 +105,8 @@ export function runProtocol(
       parts.passedBy.observe(message, link.stateOf().provider.live.settings)
       return priceInquiries.take(message) || lateMessages.take(message)
     },
+    nameOf: (peer) =>
+      parts.members.all.get(peer) || (parts.people.friendWith(peer).friend ?? peer.slice(-SHOWN_ID_CHARS)),
     isDeadlineForOthers,
     isTimeless: isOfSharedAttempt,
     friends: () => parts.people.connected,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import http.client
 import json
 import os
@@ -15,6 +16,7 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from swarm._client import place
+from swarm._client.oldest_release import OLDEST_RELEASE
 
 _CHUNK = 1 << 16
 # Stands for the dropped middle of a long log, which offsets still count.
@@ -145,7 +147,24 @@ def ensure() -> bool:
         return True
     finally:
         connection.close()
+    _refuse_outdated(place.socket_path())
     return False
+
+
+@functools.lru_cache
+def _refuse_outdated(socket_path: str) -> None:
+    """An outdated node would drop the options that it does not know. Each socket is checked until it passes."""
+    connection, response = _send("GET", "status", None, {})
+    connection.close()
+    version = response.getheader("swarm-version", "").partition(" ")[0]
+    if version and _numbers(version) < _numbers(OLDEST_RELEASE):
+        raise ConnectionError(
+            f"the node at {socket_path} is Swarm {version}, and this package needs {OLDEST_RELEASE}: run `swarm update`"
+        )
+
+
+def _numbers(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
 def part(text: str) -> str:

@@ -25,6 +25,7 @@ export class Outage implements Disposable {
   hasCanceled = false
   readonly #options: OutageOptions
   #sinceAt: number | undefined
+  #outdatedLead: string | undefined
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: OutageOptions) {
@@ -32,14 +33,16 @@ export class Outage implements Disposable {
   }
 
   show(view: JobView): void {
-    const { unreachableSinceAt: sinceAt, phase, members } = view
-    if (sinceAt === this.#sinceAt) return
+    const { unreachableSinceAt: sinceAt, outdatedLead, phase, members } = view
     const { steps } = this.#options
+    if (outdatedLead !== undefined && outdatedLead !== this.#outdatedLead) steps.note(outageText(view))
+    this.#outdatedLead = outdatedLead
+    if (sinceAt === this.#sinceAt) return
     this.#sinceAt = sinceAt
     clearInterval(this.#timer)
     if (sinceAt === undefined) {
       steps.now('')
-      if (phase === 'running') steps.note('the job is reachable again')
+      if (phase === 'running' && outdatedLead === undefined) steps.note('the job is reachable again')
       return
     }
     const lead = members.length > 1 ? members.find(({ roles }) => roles.includes('driver')) : undefined
