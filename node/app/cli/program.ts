@@ -186,8 +186,8 @@ function addSetupGroup(program: Command): void {
   add('update', 'update Swarm and show what changed')
     .runs(() => import('./update/update.ts'), 'update')
     .argument('[file]', 'new package file, if Swarm was installed from one')
-    .option('-y, --yes', "do not ask, and restart the running node immediately, which stops other people's jobs on it")
-    .option('--drain', "restart the running node once other people's jobs on it have finished")
+    .option('-y, --yes', 'do not ask, and restart the running node immediately, even if that cuts off running jobs')
+    .option('--drain', 'restart the running node once the jobs that this would cut off have finished')
     .addOption(new Option(DEADLINE_OPTION[0], `with --drain: ${DEADLINE_OPTION[1]}`).implies({ drain: true }))
   const key = add('key', "show or replace this node's identity key").runs(() => import('./own-node/key.ts'), 'showKey')
   subcommandAdder(key)(

@@ -1,7 +1,7 @@
 /** Restarts a running node after an update, so that it runs the new version. Its jobs continue from its journal. */
 import { releaseCopy } from '../../../core/code/copies.ts'
 import { printLeases } from '../../format/node.ts'
-import { responseJson, apiClient } from '../../http/client.ts'
+import { responseJson, anyReleaseClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import { COPY, INSTALLED_IN, ROOT, SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
@@ -14,6 +14,8 @@ import { askYesNo } from '../run/progress/confirm.ts'
 import { waitForRestart } from '../../connection/node-process.ts'
 import { continuingJobs } from '../../job-text/node-stop.ts'
 import { canAsk } from '../../terminal/question.ts'
+import type { JobView } from '../../../jobs/job.ts'
+import { ownJobsCutOff, printOwnJobs, waitForOwnJobs } from './cut-off.ts'
 
 export interface RestartFlags extends DrainFlags {
   yes?: true
@@ -40,7 +42,7 @@ export async function restartNode(
   }
   if (!(await isAlive(nodeLocation.socket)))
     return notRestarted(false, `no node is running; start one: ${SUGGESTED_COMMANDS.swarm} start${nodeFlags}`)
-  const client = apiClient(nodeLocation.socket)
+  const client = anyReleaseClient(nodeLocation.socket)
   const status = await responseJson(client.status.$get())
   const { installed } = status
   if (installed === undefined)
@@ -54,33 +56,48 @@ export async function restartNode(
       `the running node was started from ${installed.folder}, and stays at ${installed.running}`
     )
   if (installed.newer === undefined) return notRestarted(true, 'the running node already has this version')
-  if (!(await confirmRestart(invocation, status)))
+  const ownJobs = await ownJobsCutOff(client, status)
+  const choice = await chooseRestart(invocation, status, ownJobs)
+  if (choice === 'never')
     return notRestarted(
       true,
-      `the running node stays at ${installed.running}. To restart it: ${SUGGESTED_COMMANDS.swarm} update --yes${nodeFlags}, or use --drain to let hosted jobs finish first`
+      `the running node stays at ${installed.running}. To restart it: ${SUGGESTED_COMMANDS.swarm} update --yes${nodeFlags}, or use --drain to let running jobs finish first`
     )
   // Swarm may run from a snapshot of its code (`COPY`). Release this command's snapshot, so that the node can put the
   // new one at the same path, where the compile cache of Node.js already covers the modules.
   if (COPY !== undefined) releaseCopy(ROOT)
-  if (flags.drain === true) {
-    const { result } = await drain(client, { deadlineMs, stop: true, restart: true, err })
+  if (choice === 'afterJobs') {
+    const untilAt = Date.now() + (deadlineMs ?? Infinity)
+    await waitForOwnJobs(client, ownJobs, untilAt, err)
+    const leftMs = ownJobs.length > 0 && deadlineMs !== undefined ? Math.max(0, untilAt - Date.now()) : deadlineMs
+    const { result } = await drain(client, { deadlineMs: leftMs, stop: true, restart: true, err })
     if (result === 'interrupted') return notRestarted(true, '', reportDrainInterrupted(err, nodeFlags, true))
     if (result === 'offering') throw drainCanceledError()
   } else await responseJson(client.shutdown.$post({ json: { force: true, restart: true } }))
   const restartedStatus = await waitForRestart(client, status, backgroundLog(nodeLocation.dataDir))
-  const jobCount = continuingJobs(restartedStatus, status.provider.leases).length
+  const jobCount = continuingJobs(restartedStatus, [...status.provider.leases, ...ownJobs]).length
   err.line(
     `the node is running ${restartedStatus.installed?.running ?? restartedStatus.version} now (pid ${restartedStatus.pid})${jobCount === 0 ? '' : `; ${count(jobCount, 'job')} of yours ${jobCount === 1 ? 'keeps' : 'keep'} running`}`
   )
   return { exitCode: ExitCode.ok, node: { running: true, restarted: true } }
 }
 
-async function confirmRestart({ flags, output }: Invocation<RestartFlags>, status: NodeStatus): Promise<boolean> {
-  if (flags.yes === true || flags.drain === true) return true
-  if (!canAsk(output)) return false
+/** Names the jobs that a restart would cut off, and offers to wait for them. */
+async function chooseRestart(
+  { flags, output }: Invocation<RestartFlags>,
+  { provider: { leases } }: NodeStatus,
+  ownJobs: readonly JobView[]
+): Promise<'now' | 'afterJobs' | 'never'> {
   const { err } = output
-  const { leases } = status.provider
+  if (ownJobs.length > 0) printOwnJobs(err, ownJobs)
+  // A drain lists the hosted jobs itself.
+  if (flags.drain === true) return 'afterJobs'
   if (leases.length > 0) printLeases(err, leases)
-  const question = leases.length > 0 ? 'Stop them and restart the node now?' : 'Restart the running node now?'
-  return await askYesNo(err, question, leases.length === 0, new AbortController().signal)
+  if (flags.yes === true) return 'now'
+  if (!canAsk(output)) return 'never'
+  const ask = async (question: string, fallback: boolean): Promise<boolean> =>
+    await askYesNo(err, question, fallback, new AbortController().signal)
+  if (leases.length + ownJobs.length === 0) return (await ask('Restart the running node now?', true)) ? 'now' : 'never'
+  if (await ask('Wait for these jobs to end, and then restart the node?', true)) return 'afterJobs'
+  return (await ask('Cut them off, and restart the node now?', false)) ? 'now' : 'never'
 }

@@ -33,7 +33,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
       `${SUGGESTED_COMMANDS.swarm} update`
     )
   const prepared = IS_PACKAGE ? await preparePackage(INSTALLED_IN, args[0]) : await prepareClone(INSTALLED_IN)
-  const changes = newEntries(readInstalledChangelog(), prepared.changelog)
+  const changes = newEntries(readFileSync(join(INSTALLED_IN, 'CHANGELOG.md'), 'utf8'), prepared.changelog)
   printNotices(output.json ? output.err : output.out, changes)
   if (changes.some(isNotice) && !(await confirmUpdate(invocation))) {
     output.err.line(`nothing was changed; the version is still ${from}`)
@@ -63,13 +63,4 @@ async function updateEnvironment({ env, output: { err } }: Invocation<unknown>):
       err.line(`${plain(error.message)}\nto host jobs, this machine still needs: ${SUGGESTED_COMMANDS.setup}`)
     }
   )
-}
-
-/** Returns '' if there is no changelog, as in packages of version 0.1.0. */
-function readInstalledChangelog(): string {
-  try {
-    return readFileSync(join(INSTALLED_IN, 'CHANGELOG.md'), 'utf8')
-  } catch {
-    return ''
-  }
 }
