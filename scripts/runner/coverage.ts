@@ -13,7 +13,7 @@ const cli = (...names: string[]): string[] => systemFiles('node/app/cli', ...nam
 const differential = (name: string): string => `testnet/differential/${name}.system.test.ts`
 
 const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
-const RELEASE_TESTS = local('released', 'released-older')
+const RELEASE_TESTS = local('released')
 const RESTART_TESTS = 'testnet/nemesis'
 const PROVIDER_LOSS_TESTS = [...local('faults', 'elastic', 'leaving', 'churn'), RESTART_TESTS]
 const NAT_TESTS = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
@@ -214,7 +214,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_project.py': local('project', 'volumes'),
   'node/python/_swarm_ray': [...RAY_TESTS, ...rootless('demo')],
   'node/python/_swarm_lead': [differential('ray-files')],
-  'node/python/_swarm_saving': [...local('storage', 'leaving', 'elastic', 'released-restarts'), RESTART_TESTS],
+  'node/python/_swarm_saving': [...local('storage', 'leaving', 'elastic'), RESTART_TESTS],
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_scaling': local('autoscaling'),
   'node/python/_swarm_setup': local('setup'),

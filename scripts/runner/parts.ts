@@ -104,11 +104,10 @@ export const PARTS = {
     'testnet/rootless',
     ...systemFiles('testnet', 'demo', 'local/confined-offer', 'local/images')
   ],
-  /** Slurm, Kubernetes, older releases and the npm package. */
+  /** Slurm, Kubernetes and the npm package. */
   clusters: [
     'testnet/clusters',
-    ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
-    ...systemFiles('testnet/local', 'released-older', 'released-restarts', 'released-mandates')
+    ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo')
   ],
   /** Fine-tuning, serving, `--sync` and GPUs. */
   models: [
