@@ -2,6 +2,7 @@
 import type { ExecutionContext } from 'ava'
 import { GPU, JOB, OTHER, SELF } from '../http/_samples.ts'
 import { type Ended, makePlace, serveDouble, swarm } from './_harness.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 const MEMBER = {
   peer: OTHER,
@@ -58,7 +59,7 @@ export async function setUp(t: ExecutionContext) {
     freeUnits: 1,
     diskMib: 1,
     priceMicroPerGpuHour: 250_000,
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' },
+    versions: { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' },
     addrs: [],
     ttlMs: 1,
     notes: { driver: '580.1', utilisation: '97 %' }

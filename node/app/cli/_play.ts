@@ -2,6 +2,7 @@
 import type { Outcome } from '../../../protocol/messages/messages.ts'
 import type { NodeDouble } from '../http/_node-double.ts'
 import { GPU, JOB, OTHER, SELF } from '../http/_samples.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 /** The job's members: alice runs Ray's head, bob runs the program. */
 export const MEMBERS = [
@@ -45,7 +46,7 @@ export const PLAN = MEMBERS.map(({ peer, name, region }, at) => ({
   startWaitMs: 0,
   transferMs: 5,
   completionMs: 5,
-  versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+  versions: { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
 }))
 
 /** The end of a job: a success, unless `change` says otherwise. */

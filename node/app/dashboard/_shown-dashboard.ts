@@ -9,6 +9,7 @@ import type { NodeDouble } from '../http/_node-double.ts'
 import { readDashboardFiles } from './files.ts'
 import { NodeDashboard } from './dashboard.ts'
 import { DamageList } from '../../workloads/base/damage.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 export const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium'
 /** Chromium cannot make its own sandbox for root. */
@@ -178,6 +179,6 @@ export async function showPage(
     services: services as unknown as ApiContext['services'],
     onFault: (error) => console.error(error)
   }
-  const api = createApi(context, '0.2.0')
+  const api = createApi(context, swarmVersion())
   return { newUrl: async () => await page.open(), close: async () => await page.close() }
 }

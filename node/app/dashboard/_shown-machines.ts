@@ -1,5 +1,6 @@
 /** The machines of a made-up lab. */
 import type { MachineView } from '../../jobs/machine-schema.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 function machine(name: string, gpus: string, changes: Partial<MachineView> = {}): MachineView {
   const [count = 1, model = '', memoryGb = 0] = gpus.split(' ')
@@ -10,7 +11,7 @@ function machine(name: string, gpus: string, changes: Partial<MachineView> = {})
     relation: 'member',
     isOnline: true,
     lastContactAt: Date.now(),
-    version: '0.6.0',
+    version: swarmVersion(),
     units: Array.from({ length: Number(count) }, () => unit),
     use: { busy: 0 },
     warnings: [],
@@ -43,7 +44,7 @@ export function shownMachines(theirText?: string): MachineView[] {
     machine('ws-3', '2 l40s 48', { price, isOnline: false, use: undefined, lastContactAt: Date.now() - 3 * 3_600_000 }),
     machine('ws-4', '2 l40s 48', {
       price,
-      version: '0.4.0',
+      version: '0.8.0',
       isFromAdvert: true,
       use: undefined,
       warnings: ['outdated']

@@ -10,6 +10,7 @@ import { jobOf, OTHER, SELF, statusOf } from '../http/_samples.ts'
 import { shownMachines } from './_shown-machines.ts'
 import { shownQueue } from './_shown-queue.ts'
 import { DELETION_STATES } from '../../jobs/audit/schema.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 const HOUR_MS = 3_600_000
 const POINTS = 230
@@ -195,7 +196,7 @@ const NAMES = [
 ]
 
 function foundOf(count: number, theirText: string | undefined): NodeDouble['state']['found'] {
-  const versions = { swarm: '0.2.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+  const versions = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
   const providers = Array.from({ length: count }, (_, at) => {
     const units = Array.from({ length: 1 + (at % 4) }, (_, unit) => ({ ...gpu(unit), ...KINDS[at % KINDS.length] }))
     const known = at === 1 ? theirText : undefined

@@ -30,7 +30,7 @@ const LAB = {
   diskMib: 100_000,
   builds: true,
   versions: {
-    swarm: '0.1.0',
+    swarm: swarmVersion(),
     ray: '2.60.0',
     python: '3.11',
     arch: 'x64',

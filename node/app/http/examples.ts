@@ -50,7 +50,7 @@ const STRING_EXAMPLES: Readonly<Record<string, string>> = {
   ...all('audio/7.mp3', 'failed', 'input'),
   ...all(PEER, 'keepers', 'node', 'peer', 'requester'),
   ...all('amber-newt', 'provider', 'wrongProviders'),
-  ...all('0.2.0', 'swarm', 'version'),
+  ...all('0.9.0', 'swarm', 'version'),
   after: 'prepare',
   allow: 'friends',
   arch: 'x64',

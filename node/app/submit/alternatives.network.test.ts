@@ -9,9 +9,10 @@ import { venvFiles } from '../../lease/environment/project/local/_environment.ts
 import { until } from '../../network/p2p/_net.ts'
 import { readExtras } from './job/extras.ts'
 import { withProject } from './job/packages.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 const GPU_JOB = { ...needs, nodes: 1, gpus: { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 } }
-const VERSIONS = { swarm: '0.8.0', ray: '2.60.0', python: '3.11', arch: 'x64', indexes: true, features: ['strict'] }
+const VERSIONS = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
 
 async function open(t: ExecutionContext) {
   const network = await TestNetwork.create(t, { program: async () => 0 })

@@ -104,7 +104,7 @@ test('every field of a job file reaches the submission', (t) => {
   })
 })
 
-test('numbers of a file may stand in quotes, and what is kept to run the job again is text, as older nodes expect', (t) => {
+test('numbers of a file may stand in quotes, and what is kept to run the job again is text', (t) => {
   const file = fileOf(t, 'command: python train.py\nnodes: "2"\ncpus: 1.5\nmaxPrice: "0.5"\nname: модель')
   const { flags, command } = readJobFile(file, {})
   const made = readSubmission(flags, command, {}, false)

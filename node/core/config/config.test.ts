@@ -58,7 +58,7 @@ test('every value reads from text', (t) => {
   t.true(config.dataDir.endsWith('/swarm'))
 })
 
-test('whom a machine serves is a word, or single nodes, and everyone is kept as the star that older versions know', (t) => {
+test('whom a machine serves is a word, or single nodes, and everyone is stored as a star', (t) => {
   const allow = (text: string): string[] => resolveConfig(env({ SWARM_ALLOW: text })).config.allow
   t.deepEqual(allow('everyone'), ['*'])
   t.deepEqual(allow(`me, ${PEER}`), ['me', PEER])

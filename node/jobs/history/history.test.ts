@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import type { Outcome } from '../../../protocol/messages/messages.ts'
+import { type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { jobOf } from '../../app/http/_samples.ts'
 import type { JobView } from '../job.ts'
 import { openStore } from '../../core/store/store.ts'
@@ -131,14 +131,17 @@ test('the oldest logs make room, and jobs go when their term is over', async (t)
   t.false(await history.has(idOf(4)))
 })
 
-test('plans that never ran can be left out, also those in the history of an older version', async (t) => {
-  const ended = (cause: string, detail: string) => ({ startedAt: undefined, outcome: { cause, detail } as Outcome })
+test('plans that never ran can be left out', async (t) => {
+  const ended = (cause: string, reasonCode?: string) => ({
+    startedAt: undefined,
+    outcome: { cause, reasonCode, detail: '' } as Outcome
+  })
   const history = await historyOf(t, [
-    viewOf(1, ended('succeeded', 'dry run: nothing was committed')),
-    viewOf(2, ended('stopped', 'the plan was declined')),
-    viewOf(3, { ...ended('no-provider', ''), dryRun: true }),
-    viewOf(4, ended('no-provider', '')),
-    viewOf(5, { ...ended('stopped', 'the plan was declined'), logParts: [{ offset: 0, members: [] }] })
+    viewOf(1, { ...ended('succeeded', ReasonCode.planOnly), dryRun: true }),
+    viewOf(2, ended('stopped', ReasonCode.planOnly)),
+    viewOf(3, { ...ended('no-provider'), dryRun: true }),
+    viewOf(4, ended('no-provider')),
+    viewOf(5, { ...ended('stopped', ReasonCode.planOnly), logParts: [{ offset: 0, members: [] }] })
   ])
   t.deepEqual(idsIn(await listJobs([], history, { plans: false, limit: 2 })), [idOf(4), idOf(5)])
   t.is((await listJobs([], history, {})).jobs.length, 5)

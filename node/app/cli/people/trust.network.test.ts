@@ -12,7 +12,7 @@ test('a long job at a stranger whose GPU cannot be measured is planned only afte
   const settings = {
     units: [{ ...unit, unit: 'GPU-0', model: 'h100', vramMib: 81_920, memoryGb: 80 }],
     diskMib: 10_000,
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+    versions: { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' }
   }
   const anna = await network.start('anna', 'provider', { settings }, { price: '0.40TEST' })
   // A dry run needs no chain.

@@ -1,12 +1,9 @@
 /** Both routes of `--output s3://…`, with real nodes and a real S3 server on loopback. */
 import { hash } from 'node:crypto'
-import { chmodSync, globSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
-import { homedir, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { homedir } from 'node:os'
 import test, { type ExecutionContext } from 'ava'
-import { execa } from 'execa'
-import { INSTALLED_IN } from '../../../core/installation.ts'
 import { KEYS, SEAWEED_MISSING, startSeaweed } from '../../../files/buckets/_seaweed.ts'
 import { listen } from '../../../files/web/_server.ts'
 import type { JobResult } from '../../../jobs/job.ts'
@@ -14,10 +11,7 @@ import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { makePlace, swarm } from '../_harness.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 
-const RELEASE_0_3 = 'ce02738c'
-const git = execa({ cwd: INSTALLED_IN, reject: false, buffer: false })
-const noHistory = (await git`git cat-file -e ${RELEASE_0_3}`).failed ? `the commit ${RELEASE_0_3}` : undefined
-const missing = SEAWEED_MISSING ?? noHistory ?? (await unavailableReason())
+const missing = SEAWEED_MISSING ?? (await unavailableReason())
 const it = missing ? test.serial.skip : test.serial
 const NEEDS = missing ? ` [needs ${missing}]` : ''
 
@@ -37,11 +31,11 @@ const WRITTEN = Object.entries({ a: 'new', empty: '', [ODD]: 'odd', big, link: '
   .map(([key, content]) => `${hash('md5', content)}  ${key}`)
   .sort()
 
-async function startNode(t: ExecutionContext, index: number, settings: NodeJS.ProcessEnv, clone?: string) {
+async function startNode(t: ExecutionContext, index: number, settings: NodeJS.ProcessEnv) {
   const place = makePlace(t)
   const ports = `${53020 + 5 * index}-${53024 + 5 * index}`
   const env = { ...place.env, ...LOOPBACK, SWARM_MESH_PORTS: ports, ...settings }
-  const options = { cwd: place.workDir, env, ...(clone === undefined ? {} : { clone }) }
+  const options = { cwd: place.workDir, env }
   const run = async (args: string[], expected = 0, shell = {}) => {
     const ended = await swarm(args, { ...options, env: { ...env, ...shell } })
     t.is(ended.code, expected, ended.stderr)
@@ -53,7 +47,7 @@ async function startNode(t: ExecutionContext, index: number, settings: NodeJS.Pr
 }
 
 /** Providers may use only a proxy, which records their requests and can answer in place of the store. */
-async function setUp(t: ExecutionContext, names: string[], clone?: string) {
+async function setUp(t: ExecutionContext, names: string[]) {
   t.timeout(1_200_000)
   const { login, rclone, stop } = await startSeaweed()
   t.teardown(stop)
@@ -78,10 +72,9 @@ async function setUp(t: ExecutionContext, names: string[], clone?: string) {
   })
   t.teardown(proxy.close)
   const offer = { HOME: homedir(), SWARM_ALLOW: 'everyone', SWARM_CPUS: '1', SWARM_MEMORY_MIB: '1000' }
-  const hosts = clone === undefined ? { SWARM_DATA_HOSTS: proxy.url } : {}
   const providers = await Promise.all(
     names.map(async (name, at) => {
-      const { run, dataDir } = await startNode(t, at + 1, { ...offer, ...hosts, SWARM_NAME: name }, clone)
+      const { run, dataDir } = await startNode(t, at + 1, { ...offer, SWARM_DATA_HOSTS: proxy.url, SWARM_NAME: name })
       return { dataDir, address: /\/ip4\/127[^"]*\/p2p\/\w+/.exec((await run(['status', '--json'])).stdout)?.[0] }
     })
   )
@@ -152,18 +145,6 @@ it(`providers upload directly, and the requester does where they cannot${NEEDS}`
   await job('pair', { flags: ['--nodes', '2', '--per-node', '--forget'] })
   t.deepEqual([await objects('pair/anna'), await objects('pair/ben'), store.relayed], [WRITTEN, WRITTEN, 0])
   for (const { dataDir } of providers) t.deepEqual(globSync(`${dataDir}/blobs/.uploading-*`), [])
-})
-
-it(`the result of a provider with 0.3.0 passes through the requester${NEEDS}`, async (t) => {
-  const clone = mkdtempSync(join(tmpdir(), 'swarm-release-'))
-  t.teardown(() => rmSync(clone, { recursive: true }))
-  chmodSync(clone, 0o755)
-  await git`git archive ${RELEASE_0_3} node protocol proto scripts package.json`.pipe`tar -x -C ${clone}`
-  symlinkSync(join(INSTALLED_IN, 'node_modules'), join(clone, 'node_modules'))
-  const { store, job, objects } = await setUp(t, ['old'], clone)
-  await job('old')
-  t.deepEqual(await objects('old'), WRITTEN)
-  t.deepEqual([store.direct.length, store.relayed], [0, 6])
 })
 
 it(`a stopped dev session uploads its result${NEEDS}`, async (t) => {
