@@ -103,7 +103,7 @@ export const ProviderSchema = z.object({
     .describe('set while it is paused or outside its hours'),
   hours: z.string().optional().describe('the setting `hours`; absent if it always accepts jobs'),
   endIdleMs: z.number().optional().describe('the setting `endIdleMs`; absent if idle jobs are never ended'),
-  dataHosts: z.array(z.string()).optional().describe('the setting `dataHosts`; absent up to version 0.4.0'),
+  dataHosts: z.array(z.string()).describe('the setting `dataHosts`'),
   pool: PoolSchema.optional().describe('set if this node is a pool; `settings` then describes one of its providers')
 })
 
@@ -124,47 +124,41 @@ export const StatusSchema = z.object({
   confined: z.boolean().optional().describe('whether the node has given up root; `pid` is then that of its monitor'),
   addrs: z.array(z.string()).describe('addresses at which peers can dial this node, best first'),
   activeJobs: z.array(z.string()).describe("this node's own jobs that have not ended"),
-  waitingJobs: z.array(z.string()).optional().describe('those of them that wait for a provider or for another job'),
+  waitingJobs: z.array(z.string()).describe('those of them that wait for a provider or for another job'),
   pendingDeletions: Count.optional().describe('how many jobs have unconfirmed deletion requests; absent if none has'),
-  paidJobs: z.array(z.string()).optional().describe('those that end within a minute if this node stops paying'),
+  paidJobs: z.array(z.string()).describe('those that end within a minute if this node stops paying'),
   warnings: z.array(z.string()).describe('what failed at startup, most important first'),
-  joinAddresses: z
-    .array(z.string())
-    .optional()
-    .describe('bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0'),
+  joinAddresses: z.array(z.string()).describe('bootstrap addresses, of this node or of more reachable ones'),
   networkMark: z.string().optional().describe('distinguishes private networks with the same name'),
   membership: MembershipSchema.optional().describe('set in a managed network'),
   owner: OwnerSchema.optional().describe('the node whose join token this provider uses'),
   reachability: ReachabilitySchema,
-  reach: ReachViewSchema.optional().describe('how peers reach this node; absent in version 0.1.0'),
+  reach: ReachViewSchema.describe('how peers reach this node'),
   relaying: RelayUsageSchema.optional().describe('absent if this node has relayed nothing'),
   joinFailures: z
     .array(z.object({ address: z.string(), reason: z.string() }))
     .describe('bootstrap addresses that failed'),
-  joining: JoiningSchema.optional().describe('the state of bootstrapping; absent in version 0.2.0'),
+  joining: JoiningSchema.describe('the state of bootstrapping'),
   provider: ProviderSchema,
   pools: z
     .array(PoolSchema.extend({ peer: z.string(), name: z.string() }))
     .optional()
     .describe("the pools that joined with this node's tokens"),
-  alerts: z.array(AlertSchema).readonly().optional().describe('alerts since the node started; absent in version 0.2.0'),
+  alerts: z.array(AlertSchema).readonly().describe('alerts since the node started'),
   limits: z
     .object({
       relayMbps: z.number(),
       ...all(Count, 'leaveFreeBytes', 'trafficBytes', 'trafficUsedBytes'),
       powerLimit: z.string()
     })
-    .optional()
-    .describe("the owner's limits on bandwidth, traffic and GPU power; absent in version 0.2.0"),
+    .describe("the owner's limits on bandwidth, traffic and GPU power"),
   networkFile: NetworkFileSchema.optional().describe('what the maintainers of an open network have signed'),
   twin: DuplicateIdentitySchema.optional().describe(
     "another machine with this node's key; the network sees only one of them"
   ),
-  clock: ClockSchema.optional().describe('clock skew; absent in version 0.1.0'),
-  installed: InstalledSchema.optional().describe(
-    'absent in version 0.1.0, and in nodes without their own copy of Swarm'
-  ),
-  standing: ReputationSchema.optional().describe("this node's reputation; absent in version 0.2.0")
+  clock: ClockSchema.describe('clock skew'),
+  installed: InstalledSchema.optional().describe('absent in nodes without their own copy of Swarm'),
+  standing: ReputationSchema.describe("this node's reputation")
 })
 
 /** A provider that a search found. `advert` is the signed announcement of its resources. */

@@ -1869,8 +1869,8 @@ export interface ProviderState {
   hours?: string | undefined
   /** the setting `endIdleMs`; absent if idle jobs are never ended */
   endIdleMs?: number | undefined
-  /** the setting `dataHosts`; absent up to version 0.4.0 */
-  dataHosts?: Array<string> | undefined
+  /** the setting `dataHosts` */
+  dataHosts: Array<string>
   /** set if this node is a pool; `settings` then describes one of its providers */
   pool?: PoolState | undefined
 }
@@ -1894,15 +1894,15 @@ export interface NodeStatus {
   /** this node's own jobs that have not ended */
   activeJobs: Array<string>
   /** those of them that wait for a provider or for another job */
-  waitingJobs?: Array<string> | undefined
+  waitingJobs: Array<string>
   /** how many jobs have unconfirmed deletion requests; absent if none has */
   pendingDeletions?: number | undefined
   /** those that end within a minute if this node stops paying */
-  paidJobs?: Array<string> | undefined
+  paidJobs: Array<string>
   /** what failed at startup, most important first */
   warnings: Array<string>
-  /** bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0 */
-  joinAddresses?: Array<string> | undefined
+  /** bootstrap addresses, of this node or of more reachable ones */
+  joinAddresses: Array<string>
   /** distinguishes private networks with the same name */
   networkMark?: string | undefined
   /** set in a managed network */
@@ -1936,33 +1936,31 @@ export interface NodeStatus {
     reachable: 'yes' | 'no' | 'unknown'
     evidence: Array<string>
   }
-  /** how peers reach this node; absent in version 0.1.0 */
-  reach?:
-    | {
-        /** UDP reachability; empty until it has been probed */
-        udp: 'open' | 'easy' | 'hard' | 'none' | ''
-        /** the public address that peers observe, if behind NAT */
-        seenAs?: string | undefined
-        /** whether peers can dial this node without a relay */
-        isPublic: boolean
-        /** peers that relay connections to this node */
-        relays: Array<string>
-        kind: 'unknown' | 'local' | 'public' | 'punched' | 'relayed' | 'no-udp' | 'unreached'
-        text: string
-        /** absent if port mapping was not tried */
-        router?:
-          | {
-              /** `none`: no router replies, or it refuses; `behind-another`: double NAT */
-              state: 'asking' | 'works' | 'none' | 'behind-another'
-              method?: 'NAT-PMP' | 'UPnP' | undefined
-              /** the router's WAN address */
-              externalAddress?: string | undefined
-              /** why no port is mapped */
-              why?: string | undefined
-            }
-          | undefined
-      }
-    | undefined
+  /** how peers reach this node */
+  reach: {
+    /** UDP reachability; empty until it has been probed */
+    udp: 'open' | 'easy' | 'hard' | 'none' | ''
+    /** the public address that peers observe, if behind NAT */
+    seenAs?: string | undefined
+    /** whether peers can dial this node without a relay */
+    isPublic: boolean
+    /** peers that relay connections to this node */
+    relays: Array<string>
+    kind: 'unknown' | 'local' | 'public' | 'punched' | 'relayed' | 'no-udp' | 'unreached'
+    text: string
+    /** absent if port mapping was not tried */
+    router?:
+      | {
+          /** `none`: no router replies, or it refuses; `behind-another`: double NAT */
+          state: 'asking' | 'works' | 'none' | 'behind-another'
+          method?: 'NAT-PMP' | 'UPnP' | undefined
+          /** the router's WAN address */
+          externalAddress?: string | undefined
+          /** why no port is mapped */
+          why?: string | undefined
+        }
+      | undefined
+  }
   /** absent if this node has relayed nothing */
   relaying?:
     | {
@@ -1977,25 +1975,23 @@ export interface NodeStatus {
     address: string
     reason: string
   }>
-  /** the state of bootstrapping; absent in version 0.2.0 */
-  joining?:
-    | {
-        /** the first peer, and the source of its address (empty for an inbound connection) */
-        through?:
-          | {
-              peer: string
-              source: string
-            }
-          | undefined
-        /** set while no peer is connected; `unanswered` counts the addresses that failed */
-        alone?:
-          | {
-              forMs: number
-              unanswered: number
-            }
-          | undefined
-      }
-    | undefined
+  /** the state of bootstrapping */
+  joining: {
+    /** the first peer, and the source of its address (empty for an inbound connection) */
+    through?:
+      | {
+          peer: string
+          source: string
+        }
+      | undefined
+    /** set while no peer is connected; `unanswered` counts the addresses that failed */
+    alone?:
+      | {
+          forMs: number
+          unanswered: number
+        }
+      | undefined
+  }
   provider: ProviderState
   /** the pools that joined with this node's tokens */
   pools?:
@@ -2006,28 +2002,24 @@ export interface NodeStatus {
         }
       >
     | undefined
-  /** alerts since the node started; absent in version 0.2.0 */
-  alerts?:
-    | Array<{
-        rule: string
-        text: string
-        /** a command that helps, or empty */
-        fix: string
-        /** a note is no reason to notify anyone */
-        severity: 'warning' | 'note'
-        sinceAt: number
-      }>
-    | undefined
-  /** the owner's limits on bandwidth, traffic and GPU power; absent in version 0.2.0 */
-  limits?:
-    | {
-        relayMbps: number
-        leaveFreeBytes: number
-        trafficBytes: number
-        trafficUsedBytes: number
-        powerLimit: string
-      }
-    | undefined
+  /** alerts since the node started */
+  alerts: Array<{
+    rule: string
+    text: string
+    /** a command that helps, or empty */
+    fix: string
+    /** a note is no reason to notify anyone */
+    severity: 'warning' | 'note'
+    sinceAt: number
+  }>
+  /** the owner's limits on bandwidth, traffic and GPU power */
+  limits: {
+    relayMbps: number
+    leaveFreeBytes: number
+    trafficBytes: number
+    trafficUsedBytes: number
+    powerLimit: string
+  }
   /** what the maintainers of an open network have signed */
   networkFile?: NetworkFile | undefined
   /** another machine with this node's key; the network sees only one of them */
@@ -2038,23 +2030,21 @@ export interface NodeStatus {
         seenAt: number
       }
     | undefined
-  /** clock skew; absent in version 0.1.0 */
-  clock?:
-    | {
-        /** `right`: most peers agree with this clock; `own`: most, and at least two, agree on another time; `unclear`: a peer differs and no other can decide; `unknown`: no peer has sent its time */
-        verdict: 'right' | 'own' | 'unclear' | 'unknown'
-        /** this clock's skew: negative if it is behind, 0 if it is right */
-        aheadMs: number
-        /** number of peers compared */
-        compared: number
-        /** peers whose own clock is skewed */
-        peers: Array<{
-          peer: string
-          aheadMs: number
-        }>
-      }
-    | undefined
-  /** absent in version 0.1.0, and in nodes without their own copy of Swarm */
+  /** clock skew */
+  clock: {
+    /** `right`: most peers agree with this clock; `own`: most, and at least two, agree on another time; `unclear`: a peer differs and no other can decide; `unknown`: no peer has sent its time */
+    verdict: 'right' | 'own' | 'unclear' | 'unknown'
+    /** this clock's skew: negative if it is behind, 0 if it is right */
+    aheadMs: number
+    /** number of peers compared */
+    compared: number
+    /** peers whose own clock is skewed */
+    peers: Array<{
+      peer: string
+      aheadMs: number
+    }>
+  }
+  /** absent in nodes without their own copy of Swarm */
   installed?:
     | {
         /** the clone or package from which the node was started */
@@ -2065,17 +2055,15 @@ export interface NodeStatus {
         newer?: string | undefined
       }
     | undefined
-  /** this node's reputation; absent in version 0.2.0 */
-  standing?:
-    | {
-        /** all compute that this machine has provided, in time of the reference GPU */
-        gaveMs: number
-        /** how much it can use with priority over strangers */
-        roomMs: number
-        /** number of providers that give it this priority */
-        providers: number
-      }
-    | undefined
+  /** this node's reputation */
+  standing: {
+    /** all compute that this machine has provided, in time of the reference GPU */
+    gaveMs: number
+    /** how much it can use with priority over strangers */
+    roomMs: number
+    /** number of providers that give it this priority */
+    providers: number
+  }
 }
 
 /** Every operation of the API by its method and path: what it takes, and what it answers. */

@@ -209,7 +209,7 @@ export async function waitForAddresses(client: ApiClient, { config }: NodeLocati
   const { peers } = await responseJson(client.peers.$get())
   if (peers.length === 0 && config.bootstrap.length === 0) return
   const pendingKinds = [ReachKind.unknown, ReachKind.unreached] as string[]
-  await whileJoining(client, err, ({ reach }) => reach === undefined || !pendingKinds.includes(reach.kind))
+  await whileJoining(client, err, ({ reach }) => !pendingKinds.includes(reach.kind))
 }
 
 /** Waits until a newly started node has connected to a peer. */

@@ -182,8 +182,8 @@ async function endLeases(node: SwarmNode, sink: Sink): Promise<void> {
 
 async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
   const status = await node.status()
-  if (status.paidJobs?.length) sink.line(paidJobsWarning(status.paidJobs))
-  if (status.waitingJobs?.length) sink.line(waitingJobsNote(status.waitingJobs))
+  if (status.paidJobs.length > 0) sink.line(paidJobsWarning(status.paidJobs))
+  if (status.waitingJobs.length > 0) sink.line(waitingJobsNote(status.waitingJobs))
   // This node's own jobs that also ran here. Their leases have ended by now, but they may still be collecting results.
   const hosted = node.jobs().filter(({ members }) => members.some(({ peer }) => peer === status.peer))
   const continuing = placedJobs(status, hosted)

@@ -38,7 +38,7 @@ export class LoginRelayWatcher {
       await this.refresh()
       const status = await node.status(Infinity)
       const { owner, provider, reach } = status
-      const isReachable = reach !== undefined && (reach.isPublic || reach.relays.length > 0)
+      const isReachable = reach.isPublic || reach.relays.length > 0
       const isOwnerConnected = node.peers().some(({ peer, connected }) => connected && peer === owner?.peer)
       if (!hasWarned && !isReachable && !this.#link.isUsed && hasFailedInternetDials(status)) {
         hasWarned = true

@@ -34,6 +34,6 @@ export const confinement = defineCheck('confinement', 'confinement', 'provider',
 function exposureOf({ config, status }: CheckContext): string | undefined {
   const { offering = config.offer, allow = config.allow } = status?.provider.settings ?? {}
   if (offering && allow.includes(EVERYBODY)) return 'serves strangers'
-  const isPublic = status?.reach?.kind === ReachKind.public || config.announce.length > 0
+  const isPublic = status?.reach.kind === ReachKind.public || config.announce.length > 0
   return config.relayMbps > 0 && (isPublic || status?.relaying !== undefined) ? 'relays for others' : undefined
 }

@@ -9,7 +9,7 @@ import { ReachKind } from '../../network/reach-kind.ts'
 
 export const reach = defineCheck('reach', 'reached by others', 'provider', async (context) => {
   const { config, status } = context
-  if (status?.reach === undefined) return pass('unknown until the node is running: start it and run this again')
+  if (status === undefined) return pass('unknown until the node is running: start it and run this again')
   const mesh = (await usesOnlyStreams(context)) ? 'streams' : config.mesh
   return reachFindings(status.reach, { ...config, mesh }, lanAddress())
 })

@@ -47,6 +47,6 @@ export function statementFileName({ name, month, id }: Statement): string {
 }
 
 /** The compute time (`roomMs`) for which this node's reputation gives it priority in providers' queues. */
-export function priorityText({ roomMs = 0, providers = 0 }: Partial<ReputationView> = {}): string {
+export function priorityText({ roomMs, providers }: ReputationView): string {
   return `priority allowance: ${providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`}`
 }

@@ -1,6 +1,7 @@
 /** Sample data for tests of the API and the command line. */
 import type { JobView } from '../../jobs/job.ts'
 import type { NodeStatus } from '../../jobs/node.ts'
+import { swarmVersion } from '../../core/installation.ts'
 
 export const SELF = '12D3KooWRm8J3iL796zPFi2EtGGtUJn58AG67gcRGJWBc3hzBpcX'
 export const OTHER = '12D3KooWAbYjd3DVvyvTpvbFUtG7UJmTNn4wnHYY2XvvzcPFkxYu'
@@ -27,7 +28,7 @@ export function statusOf(change: Partial<NodeStatus> = {}): NodeStatus {
     maxTermMs: 1,
     maxArchiveBytes: 2 ** 20,
     diskMib: 1,
-    versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' },
+    versions: { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64' },
     addrs: [],
     runtimeMissing: '',
     notes: {}
@@ -36,7 +37,7 @@ export function statusOf(change: Partial<NodeStatus> = {}): NodeStatus {
     peer: SELF,
     name: 'alice',
     network: 'test',
-    version: '0.1.0',
+    version: swarmVersion(),
     pid: process.pid,
     dataDir: '/tmp/x',
     // Commands wait a little for a node that has just started to meet others. This one is older.
@@ -45,11 +46,19 @@ export function statusOf(change: Partial<NodeStatus> = {}): NodeStatus {
     joinLine: `SWARM_BOOTSTRAP=/ip4/127.0.0.1/tcp/4101/p2p/${SELF} npm start`,
     reachability: { reachable: 'yes', evidence: ['bob dialled /ip4/127.0.0.1/tcp/4101'] },
     reach: { kind: 'public', text: 'at a public address', udp: 'open', isPublic: true, relays: [] },
+    joinAddresses: [`/ip4/127.0.0.1/tcp/4101/p2p/${SELF}`],
     joinFailures: [],
+    joining: {},
     connectedPeers: 1,
-    provider: { settings, leases: [], draining: false },
+    provider: { settings, leases: [], draining: false, dataHosts: [] },
     activeJobs: [],
+    waitingJobs: [],
+    paidJobs: [],
     warnings: [],
+    alerts: [],
+    limits: { relayMbps: 0, leaveFreeBytes: 0, trafficBytes: 0, trafficUsedBytes: 0, powerLimit: '' },
+    clock: { verdict: 'unknown', aheadMs: 0, compared: 0, peers: [] },
+    standing: { gaveMs: 0, roomMs: 0, providers: 0 },
     ...change
   }
 }

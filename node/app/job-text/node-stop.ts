@@ -6,16 +6,13 @@ export function paidJobsWarning(paidJobs: readonly string[]): string {
 }
 
 /** The active jobs that survive a restart of this node: those that are neither paid nor hosted here. */
-export function continuingJobs(
-  { activeJobs, paidJobs = [] }: NodeStatus,
-  hosted: ReadonlyArray<{ job: string }>
-): string[] {
+export function continuingJobs({ activeJobs, paidJobs }: NodeStatus, hosted: ReadonlyArray<{ job: string }>): string[] {
   return activeJobs.filter((job) => !paidJobs.includes(job) && !hosted.some((each) => each.job === job))
 }
 
 /** The `continuingJobs` that already have providers, and so keep running while the node is stopped. */
 export function placedJobs(status: NodeStatus, hosted: ReadonlyArray<{ job: string }>): string[] {
-  return continuingJobs(status, hosted).filter((job) => status.waitingJobs?.includes(job) !== true)
+  return continuingJobs(status, hosted).filter((job) => !status.waitingJobs.includes(job))
 }
 
 export function waitingJobsNote(waitingJobs: readonly string[]): string {

@@ -215,13 +215,13 @@ export async function printJobFailure(
   for (const line of failureLines(err, view, peer, alternativeAdvice, await loadLocalAdvice(client, view)))
     err.line(line)
   const { cause } = view.outcome ?? {}
-  if (clock !== undefined && cause !== undefined && CLOCK_SKEW_CAUSES.includes(cause))
+  if (cause !== undefined && CLOCK_SKEW_CAUSES.includes(cause))
     for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
   if (cause === EndCause.noProvider)
     for (const warning of warnings.filter((text) => text.startsWith(PROJECT_REJECTED_WARNING)))
       err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
   const gotNoResponse = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
-  if (gotNoResponse && reach !== undefined && ISOLATED_REACH_KINDS.includes(reach.kind))
+  if (gotNoResponse && ISOLATED_REACH_KINDS.includes(reach.kind))
     err.line(
       `${err.colors.dim('→')} other nodes may be unable to reach this one: ${plain(reach.text)}. Run \`swarm doctor\` for advice`
     )

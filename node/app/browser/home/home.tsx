@@ -22,7 +22,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
       {status.warnings.map((warning) => (
         <p class="notice warn">{warning}</p>
       ))}
-      {(status.alerts ?? []).map(({ severity, text, fix }) => (
+      {status.alerts.map(({ severity, text, fix }) => (
         <p class={`notice ${severity === 'note' ? 'note' : 'warn'}`}>
           {capitalised(text)}. {fix !== '' && <code>{fix}</code>}
         </p>

@@ -34,7 +34,7 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
           <p>
             <UntrustedText>{status.network}</UntrustedText> has {count(providers.length, 'provider')}. This machine is
             connected to {`${count(status.connectedPeers, 'node')}.`}{' '}
-            {status.reach !== undefined && <span class="muted">Reachable {status.reach.text}.</span>}
+            <span class="muted">Reachable {status.reach.text}.</span>
           </p>
         </div>
       </section>

@@ -124,7 +124,7 @@ async function confirmIfLastPublicNode(
   client: ApiClient,
   who: string
 ): Promise<void> {
-  const { isPublic = false, relays = [] } = (await responseJson(client.status.$get())).reach ?? {}
+  const { isPublic, relays } = (await responseJson(client.status.$get())).reach
   if (isPublic || relays.length === 0) return
   const { members } = await responseJson(client.network.members.$get())
   const name = nameKey(who).replace(/^member:/, '')

@@ -53,7 +53,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
     membershipIn({ dataDir, network })?.secret !== undefined || (membership !== undefined && closed === undefined)
   const kind = networkKindOf(network, hasJoinedByToken || closed !== undefined, membership?.id ?? closed?.id)
   const shownName = closed && (shownNameIn(dataDir, closed) ?? '')
-  const invitation = invitationOf(status ?? { network, addrs: [] }, dataDir)
+  const invitation = invitationOf(status ?? { network, addrs: [], joinAddresses: [] }, dataDir)
   const others = knownNetworks(dataDir).filter((name) => name !== network)
   const isOutdated = !hasJoinedByToken && status !== undefined && !isInNetwork(status, dataDir, { name: network })
   if (output.json)

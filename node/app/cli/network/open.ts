@@ -18,7 +18,7 @@ export function noPeersHint({ network, networkMark, networkFile, reach, membersh
     return (
       membership.problem ?? `no other member of ${network} is online at an address that this node knows; still retrying`
     )
-  if (networkMark !== undefined && reach?.isPublic === true)
+  if (networkMark !== undefined && reach.isPublic)
     return `this node is reachable: send others the invitation that \`${SUGGESTED_COMMANDS.swarm} network\` prints here, even if they have already joined ${network}`
   if (networkMark !== undefined)
     return `ask a member for the invitation that \`${SUGGESTED_COMMANDS.swarm} network\` prints, and join with it: ${network} may have a new secret, or new addresses`

@@ -51,13 +51,11 @@ function printStatus(status: NodeStatus, output: Output): void {
   const usage = usageTable(output.out, 'LEASE', leases)
   if (usage !== '') output.out.line(`\n${usage}`)
   for (const warning of status.warnings) warn(output.err, plain(warning))
-  for (const { severity, text, fix } of status.alerts ?? [])
+  for (const { severity, text, fix } of status.alerts)
     output.err.line(
       `${output.err.colors.yellow(`${severity}:`)} ${plain(text)}${fix === '' ? '' : `; see: ${plain(fix)}`}`
     )
 }
-
-const NO_REPUTATION = { gaveMs: 0, roomMs: 0, providers: 0 }
 
 /** The fields for this node's identity and reachability. `networkMark` is set only in a private network. */
 export function nodeIdentityFields(sink: Sink, status: NodeStatus): Fields {
@@ -95,7 +93,7 @@ function ownerText({ owner }: NodeStatus): string {
 const NO_PEERS_GRACE_MS = 10_000
 
 /** Names the peer through which this node joined its network. */
-function joinedThroughText({ joining: { through } = {} }: NodeStatus): string {
+function joinedThroughText({ joining: { through } }: NodeStatus): string {
   if (through === undefined) return ''
   const { peer, source } = through
   return source === '' ? `through ${peer}, which has connected to this node` : `through ${peer} (${plain(source)})`
@@ -103,7 +101,7 @@ function joinedThroughText({ joining: { through } = {} }: NodeStatus): string {
 
 /** Advice for a node that has no peers. */
 function noPeersText(status: NodeStatus): string {
-  const { joining = {}, network } = status
+  const { joining, network } = status
   const { forMs = 0, unanswered = 0 } = joining.alone ?? {}
   if (forMs < NO_PEERS_GRACE_MS || status.membership?.isRefused === true) return ''
   if (unanswered === 0)
@@ -133,7 +131,7 @@ function excludedText({ networkFile: file }: NodeStatus): string {
 
 /** The provider's limits on relay bandwidth, traffic, disk space and power. */
 function limitsText({ limits: nodeLimits, provider }: NodeStatus): string {
-  if (nodeLimits === undefined || !provider.settings.offering) return ''
+  if (!provider.settings.offering) return ''
   const { relayMbps, leaveFreeBytes, trafficBytes, trafficUsedBytes, powerLimit } = nodeLimits
   return [
     relayMbps === 0 ? 'no relaying' : `${relayMbps} Mbit/s for relaying`,
@@ -153,9 +151,7 @@ function addressesText({ addrs }: NodeStatus): string {
   )
 }
 
-function reachabilityText({ colors }: Sink, { reach, reachability: { reachable, evidence } }: NodeStatus): string {
-  // A newer CLI may be talking to a running node of version 0.1.0, which does not send `reach`.
-  if (reach === undefined) return [reachable, ...evidence.map(plain)].join('\n')
+function reachabilityText({ colors }: Sink, { reach }: NodeStatus): string {
   const paint = {
     [ReachKind.public]: colors.green,
     [ReachKind.punched]: colors.green,
@@ -191,7 +187,7 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
     images: provider.pool === undefined ? imagesText(provider) : '',
-    'data hosts': provider.dataHosts === undefined ? '' : plain(dataHostsText(provider.dataHosts)),
+    'data hosts': plain(dataHostsText(provider.dataHosts)),
     internet:
       settings.egress === 'internet' && (provider.isolation?.sandbox ?? 'full') === 'full'
         ? 'public addresses only, for jobs that request it'
@@ -255,7 +251,7 @@ function joinedMachineAllowText({ settings: { allow }, isolation }: NodeStatus['
  * Describes this node's reputation (`standing` in the API, where `gaveMs` is the compute time provided). Empty until
  * this machine has provided compute to others.
  */
-function reputationText(standing: NodeStatus['standing'] = NO_REPUTATION): string {
+function reputationText(standing: NodeStatus['standing']): string {
   const { gaveMs, providers } = standing
   if (gaveMs === 0 && providers === 0) return ''
   return `provided ${hours(gaveMs)}; ${priorityText(standing)}`
@@ -284,7 +280,7 @@ export function nodeActivityFields({
   provider: { leases, queue = [] },
   relaying,
   activeJobs,
-  waitingJobs = [],
+  waitingJobs,
   standing,
   pools = []
 }: NodeStatus): Fields {

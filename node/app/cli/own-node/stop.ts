@@ -50,7 +50,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
       ? nodeHangsError(node.dataDir, 'does not answer', monitorPid ?? holderOf(node.dataDir))
       : error
   })
-  const { activeJobs, paidJobs = [], warnings } = status
+  const { activeJobs, paidJobs, warnings } = status
   await confirmEndOfPaidJobs(output, paidJobs, flags.force === true)
   // For a confined node, use the PID of its privileged monitor process. The node itself is not trusted: it could report
   // a dead PID and keep running.
@@ -93,7 +93,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   }
   output.err.line(`stopped the node (pid ${pid})`)
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
-  if (status.waitingJobs?.length) output.err.line(waitingJobsNote(status.waitingJobs))
+  if (status.waitingJobs.length > 0) output.err.line(waitingJobsNote(status.waitingJobs))
   const remoteJobs = placedJobs(status, status.provider.leases)
   if (remoteJobs.length > 0)
     output.err.line(

@@ -136,7 +136,7 @@ async function startDetached(
       `running in the background (pid ${pid}, log ${logFile}); stop it with: swarm stop${nodeSelectionFlags(flags)}`
     )
     output.err.line(dashboardHint(flags))
-    if (status.reach?.kind === ReachKind.unknown)
+    if (status.reach.kind === ReachKind.unknown)
       output.err.line(`in a moment, \`swarm status${nodeSelectionFlags(flags)}\` shows how this node is reachable`)
   }
   return ExitCode.ok

@@ -74,7 +74,7 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
         version: status.version,
         offering: status.provider.settings.offering,
         connectedPeers: status.connectedPeers,
-        reach: status.reach?.kind,
+        reach: status.reach.kind,
         leases: status.provider.leases.length
       }),
       loggedErrors: log.filter((line) => /^error: |"level":50\b/.test(line)).map(causesIn)
