@@ -14,11 +14,12 @@ import sys
 import time
 from pathlib import Path
 
-import _swarm_watchdog as watchdog
 from gguf_adapter import adapter_for
 from gguf_header import Header
 from llama_build import Build
 from llama_cache import LocalFiles, Source, model_files, seed_cache
+
+import _swarm_watchdog as watchdog
 
 # With the longest context of a model, requests can take more memory than its weights. `llama-split.ts` plans for this one.
 CONTEXT = 8192
