@@ -179,7 +179,11 @@ test('a submission with an unknown option is refused', async (t) => {
   const { node, send } = setUp()
   for (const [path, body, message] of [
     ['jobs', { ...SUBMISSION, inPlce: true }, /^unknown field inPlce; did you mean inPlace/],
-    ['jobs', { ...SUBMISSION, needs: { ...NEEDS, totalGpu: 2 } }, /^needs: unknown field totalGpu;/],
+    [
+      'jobs',
+      { ...SUBMISSION, needs: { ...NEEDS, totalGpu: 2 } },
+      /^needs: unknown field totalGpu; did you mean totalGpus/
+    ],
     ['maps', { job: { needs: NEEDS, command: ['true'], onyl: 'mine' } }, /job: unknown field onyl/],
     ['studies', { job: { needs: NEEDS, command: ['true'], maxCostMicro: 1 } }, /job: unknown field maxCostMicro/],
     ['steps', { steps: [{ only: 'mine' }] }, /steps\.0: unknown field only/],

@@ -159,7 +159,7 @@ test('the sentence about an end has no repetition, and that of a dry run names n
   const planned = { ...failed, cause: EndCause.succeeded, exitCode: 0, detail: 'dry run: nothing was committed' }
   const dry = { ...view, startedAt: undefined, outcome: planned }
   t.is(outcomeText(dry, planned), planned.detail)
-  t.is(coloredJobState(sinkOf().sink, dry), 'dry run')
+  t.is(coloredJobState(sinkOf().sink, { ...dry, dryRun: true }), 'dry run')
   for (const cause of Object.values(EndCause))
     t.is(coloredJobState(sinkOf().sink, { ...dry, dryRun: true, outcome: { ...planned, cause } }), 'dry run')
 })
