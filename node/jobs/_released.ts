@@ -8,6 +8,7 @@ import { Level } from 'level'
 import { extract } from 'tar'
 import type { Clock } from '../core/clock.ts'
 import { type Config, loadConfig } from '../core/config/index.ts'
+import { swarmVersion } from '../core/installation.ts'
 import { createNode } from './create.ts'
 import type { SwarmNode } from './node.ts'
 
@@ -19,9 +20,11 @@ const START_AT = {
   '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44),
   '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41),
   '0.6.0': Date.UTC(2027, 0, 1, 9, 55, 9),
-  '0.7.0': Date.UTC(2027, 0, 3, 12, 35, 36)
+  '0.7.0': Date.UTC(2027, 0, 3, 12, 35, 36),
+  '0.8.0': Date.UTC(2027, 0, 4, 22, 28, 57)
 }
 export type Release = keyof typeof START_AT
+export const RELEASES = Object.keys(START_AT) as Release[]
 
 /** The other releases' data folders name their network. */
 const NETWORKS: Partial<Record<Release, string>> = {
@@ -29,8 +32,11 @@ const NETWORKS: Partial<Record<Release, string>> = {
   '0.2.0': 'testnet-ae9e62',
   '0.5.0': 'lab',
   '0.6.0': 'lab',
-  '0.7.0': 'lab'
+  '0.7.0': 'lab',
+  '0.8.0': 'lab'
 }
+
+export const networkOf = (release: Release): string => NETWORKS[release] ?? 'lab'
 
 /** The project of the user who had these nodes. */
 const PROJECT = '/home/ann/project'
@@ -56,11 +62,17 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
   '0.5.0': [],
   '0.6.0': ['ann/jobs/j-57867e753c6f3f42/deferred/submission.json', 'printed/ann-jobs.json'],
   // Its workloads have checksums, so they keep the old place.
-  '0.7.0': ['printed/ann-jobs.json']
+  '0.7.0': ['printed/ann-jobs.json'],
+  '0.8.0': [
+    'ann/submissions/j-9079f2b23dc4a7c7.json',
+    'ann/submissions/applied/j-9079f2b23dc4a7c7/changes.json',
+    'printed/ann-jobs.json',
+    'printed/undo.json'
+  ]
 }
 
 /** Changes the project's folder in a store's JSON records, so that unfinished jobs write their results there. */
-async function moveProject(storeDir: string, project: string): Promise<void> {
+export async function moveProject(storeDir: string, project: string): Promise<void> {
   await using store = new Level(storeDir)
   for await (const [key, value] of store.iterator())
     if (value.includes(`"${PROJECT}`)) await store.put(key, value.replaceAll(PROJECT, project))
@@ -113,7 +125,7 @@ export async function startOld(
     },
     {}
   )
-  const node = await createNode({ config, version: '0.2.0', overrides: { clock: clockOf(release) } })
+  const node = await createNode({ config, version: swarmVersion(), overrides: { clock: clockOf(release) } })
   t.teardown(async () => await node.close())
   return { node, config }
 }

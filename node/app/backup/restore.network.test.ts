@@ -2,6 +2,7 @@ import { globSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { withoutVolatile } from '../../../protocol/peer.ts'
+import { swarmVersion } from '../../core/installation.ts'
 import { confirmRecoveries } from '../../core/state/recoveries.ts'
 import { startOld, unpackOld } from '../../jobs/_released.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -17,7 +18,7 @@ async function serve(t: ExecutionContext, node: SwarmNode) {
   const socket = socketPath((await node.status()).dataDir)
   const { close } = await serveApi(node, {
     socket,
-    version: '0.3.0',
+    version: swarmVersion(),
     explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.fail(String(error))

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExecutionContext } from 'ava'
+import { swarmVersion } from '../../core/installation.ts'
 import { type Release, startOld } from '../../jobs/_released.ts'
 import { apiClient, callOperation } from './client.ts'
 import { serveApi } from './server.ts'
@@ -16,7 +17,7 @@ export async function openOld(t: ExecutionContext, release: Release, dataDir: st
   const socket = socketPath(config.dataDir)
   const server = await serveApi(node, {
     socket,
-    version: release,
+    version: swarmVersion(),
     explain: async () => [],
     shutdown: async () => {},
     onFault: (error) => t.fail(String(error))

@@ -1,5 +1,5 @@
 /**
- * Restores the backups of two jobs that ran on nodes of release 0.7.0. `one-provider` is the requester's copy, and
+ * Restores the backups of jobs that ran on nodes of releases 0.7.0 and 0.8.0. `one-provider` is the requester's copy, and
  * `two-providers` is the lead's store. These tests know the saver only as a node starts it, so they hold for any saver.
  */
 import { spawn } from 'node:child_process'
@@ -28,7 +28,7 @@ import { type GangMember, JOB, openGang } from './_gang.ts'
 import { unpackBackup } from './backup-result.ts'
 import { StoreRegistry } from './store-registry.ts'
 
-const ARCHIVE = fileURLToPath(new URL('_golden/backups-0.7.0.tar.gz', import.meta.url))
+const RELEASES = ['0.7.0', '0.8.0']
 const PYTHON_FOLDER = fileURLToPath(new URL('../../python', import.meta.url))
 /** The program set the modification time of each checkpoint to this second, plus its step. */
 const STEP_0_AT_S = 1_790_000_000
@@ -49,12 +49,13 @@ const METRICS = '10,0.5\n20,0.25\n'
 const TRIAL_RESULT = '{"loss": 0.25}'
 
 /** A node's stores, with this backup as that of `JOB`. */
-async function storesWith(t: ExecutionContext, backup: string): Promise<StoreRegistry> {
+async function storesWith(t: ExecutionContext, release: string, backup: string): Promise<StoreRegistry> {
   const dir = await scratch(t)
-  await extract({ file: ARCHIVE, cwd: dir }, [backup])
+  const file = fileURLToPath(new URL(`_golden/backups-${release}.tar.gz`, import.meta.url))
+  await extract({ file, cwd: dir }, [backup])
   renameSync(join(dir, backup), join(dir, JOB))
   // The clock stands before the end of the backup's retention.
-  return new StoreRegistry(dir, { ...systemClock, wallMs: () => Date.UTC(2027, 0, 4) })
+  return new StoreRegistry(dir, { ...systemClock, wallMs: () => Date.UTC(2027, 0, 5) })
 }
 
 function filesIn(dir: string): Record<string, string> {
@@ -98,32 +99,33 @@ async function restore(t: ExecutionContext, { peer, url }: GangMember, members: 
   return root
 }
 
-async function secondAttempt(t: ExecutionContext, backup: string, peers: string[]): Promise<string[]> {
-  const disks = new Map([[peers[0]!, await storesWith(t, backup)]])
+async function secondAttempt(t: ExecutionContext, release: string, backup: string, peers: string[]): Promise<string[]> {
+  const disks = new Map([[peers[0]!, await storesWith(t, release, backup)]])
   const gang = await openGang(t, peers, { attempt: 2, maxBytes: 1e8, disks })
   return await Promise.all(gang.map(async (member) => await restore(t, member, peers)))
 }
 
-test('a backup of 0.7.0 restores files, links, modes and times, $SWARM_OUTPUT and ~/ray_results', async (t) => {
-  const [root = ''] = await secondAttempt(t, 'one-provider', ['a'])
-  const work = root + SandboxPaths.work
-  t.deepEqual(filesIn(work), {
-    ...WRITTEN,
-    'out/last/model.bin': WRITTEN['out/checkpoint-20/model.bin'],
-    'out/last/state.json': WRITTEN['out/checkpoint-20/state.json']
+for (const release of RELEASES)
+  test(`a backup of ${release} restores files, links, modes and times, $SWARM_OUTPUT and ~/ray_results`, async (t) => {
+    const [root = ''] = await secondAttempt(t, release, 'one-provider', ['a'])
+    const work = root + SandboxPaths.work
+    t.deepEqual(filesIn(work), {
+      ...WRITTEN,
+      'out/last/model.bin': WRITTEN['out/checkpoint-20/model.bin'],
+      'out/last/state.json': WRITTEN['out/checkpoint-20/state.json']
+    })
+    t.is(readlinkSync(join(work, 'out/last')), 'checkpoint-20')
+    t.is(lstatSync(join(work, 'resume.sh')).mode & 0o777, 0o755)
+    for (const step of [10, 20])
+      t.is(lstatSync(join(work, `out/checkpoint-${step}/model.bin`)).mtimeMs, (STEP_0_AT_S + step) * 1000)
+    t.deepEqual(filesIn(root + SandboxPaths.output), { 'metrics.csv': METRICS })
+    t.deepEqual(filesIn(join(root, SandboxPaths.ray, 'ray_results')), { 'run/trial/result.json': TRIAL_RESULT })
   })
-  t.is(readlinkSync(join(work, 'out/last')), 'checkpoint-20')
-  t.is(lstatSync(join(work, 'resume.sh')).mode & 0o777, 0o755)
-  for (const step of [10, 20])
-    t.is(lstatSync(join(work, `out/checkpoint-${step}/model.bin`)).mtimeMs, (STEP_0_AT_S + step) * 1000)
-  t.deepEqual(filesIn(root + SandboxPaths.output), { 'metrics.csv': METRICS })
-  t.deepEqual(filesIn(join(root, SandboxPaths.ray, 'ray_results')), { 'run/trial/result.json': TRIAL_RESULT })
-})
 
 for (const peers of [['a'], ['a', 'b']])
   test(`a backup of two providers of 0.7.0 restores the last whole checkpoint on ${peers.length} of them`, async (t) => {
     // Only rank 0 had written its shard of checkpoint 30.
-    for (const root of await secondAttempt(t, 'two-providers', peers))
+    for (const root of await secondAttempt(t, '0.7.0', 'two-providers', peers))
       t.deepEqual(filesIn(root + SandboxPaths.work), {
         'config.txt': 'uploaded',
         'out/checkpoint-20/shard-0.bin': 'shard 0 of step 20',
@@ -131,17 +133,18 @@ for (const peers of [['a'], ['a', 'b']])
       })
   })
 
-test('a backup of 0.7.0 becomes the result of a job that cannot restart', async (t) => {
-  const stores = await storesWith(t, 'one-provider')
-  const parent = await scratch(t)
-  const result = await stores.withStore(
-    JOB,
-    async (store) => await unpackBackup(store, { peer: 'p', name: 'olga' }, parent, 1e8)
-  )
-  t.like(result, { missing: false })
-  t.deepEqual(filesIn(join(parent, 'olga')), {
-    ...WRITTEN,
-    'metrics.csv': METRICS,
-    'ray_results/run/trial/result.json': TRIAL_RESULT
+for (const release of RELEASES)
+  test(`a backup of ${release} becomes the result of a job that cannot restart`, async (t) => {
+    const stores = await storesWith(t, release, 'one-provider')
+    const parent = await scratch(t)
+    const result = await stores.withStore(
+      JOB,
+      async (store) => await unpackBackup(store, { peer: 'p', name: 'olga' }, parent, 1e8)
+    )
+    t.like(result, { missing: false })
+    t.deepEqual(filesIn(join(parent, 'olga')), {
+      ...WRITTEN,
+      'metrics.csv': METRICS,
+      'ray_results/run/trial/result.json': TRIAL_RESULT
+    })
   })
-})
