@@ -1,7 +1,8 @@
 /**
- * Compares with golden files, which list what users rely on: one flag, field or route per line. A line may never go as long as
- * there are users. Before a release, `WRITE_GOLDEN=1 npm run test:all` adds new lines and never removes one. Some
- * compatible changes alter a line, for example if a required field becomes optional. Such a line is changed by hand.
+ * Compares with golden files, which list what users rely on: one flag, field or route per line. A line goes only with an
+ * upgrade step in the changelog, and is removed by hand. Before a release, `WRITE_GOLDEN=1 npm run test:all` adds new lines
+ * and never removes one. Some compatible changes alter a line, for example if a required field becomes optional. Such a
+ * line is changed by hand too.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -29,7 +30,7 @@ export function holdsGolden(t: ExecutionContext, file: URL, promises: readonly s
   t.true(isUpdate || existsSync(file), `${fileURLToPath(file)} does not exist; WRITE_GOLDEN=1 makes it`)
   const kept = existsSync(file) ? readFileSync(file, 'utf8').split('\n').filter(Boolean) : []
   const gone = kept.filter((line) => !promises.includes(line))
-  t.deepEqual(gone, [], 'users rely on this: docs/compatibility.md says what has to stay')
+  t.deepEqual(gone, [], 'users rely on this: keep it, or add an upgrade step to CHANGELOG.md and remove the line')
   const added = promises.filter((line) => !kept.includes(line))
   const required = added.filter((line) => {
     const parent = /^(.*)\.[^.]+!(:| =) /.exec(line)?.[1]

@@ -3,7 +3,7 @@ import type { LoadedConfig } from '../../core/config/index.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
 import { DUMP_END } from '../../core/store/dump.ts'
 import { openStore } from '../../core/store/store.ts'
-import { responseJson, apiClient, responseBytes, NodeAnswerError } from '../http/client.ts'
+import { responseJson, apiClient, responseBytes } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import { BackupError } from './format.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
@@ -60,11 +60,9 @@ async function* dumpRunningNode(socket: string, signal: AbortSignal): AsyncGener
 }
 
 function throwDumpFailed(cause?: unknown): never {
-  const reason =
-    cause instanceof NodeAnswerError && cause.code === 'ERR_NO_ROUTE'
-      ? 'the running node is too old for backups: stop or restart it'
-      : 'the node did not send its whole database, so no backup was written: check `swarm status`'
-  throw new BackupError('ERR_BACKUP_INCOMPLETE', `${reason}, then repeat the command`, { cause })
+  const message =
+    'the node did not send its whole database, so no backup was written: check `swarm status`, then repeat the command'
+  throw new BackupError('ERR_BACKUP_INCOMPLETE', message, { cause })
 }
 
 /**

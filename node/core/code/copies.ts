@@ -110,14 +110,10 @@ function copyContent(
  * @param shouldRemove whether to remove the copies of the clone or package at this root
  */
 export async function removeCopies(copiesDir: string, shouldRemove: (root: string) => boolean): Promise<void> {
-  const ownFolder = machineFolder(copiesDir)
-  // Version 0.2.0 did not hash the name, and up to 0.6.0 every Mac used it.
-  const legacyFolders = [machineName(), digest(machineName())].map((name) => join(copiesDir, name))
-  for (const cacheFolder of [...new Set([ownFolder, ...legacyFolders])].flatMap(pathsIn)) {
+  for (const cacheFolder of pathsIn(machineFolder(copiesDir))) {
     const [first] = foldersIn(cacheFolder)
     // An empty folder means that its first copy is still being made.
-    if (first === undefined || !(dirname(cacheFolder) !== ownFolder || shouldRemove(readManifest(first)?.root ?? '')))
-      continue
+    if (first === undefined || !shouldRemove(readManifest(first)?.root ?? '')) continue
     await removeUnused(cacheFolder)
     if (foldersIn(cacheFolder).length === 0) await rm(cacheFolder, { recursive: true, force: true })
   }

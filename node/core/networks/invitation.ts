@@ -24,7 +24,6 @@ export const INVITATION_SEED_BYTES = 16
 export const MAX_INVITATION_CHARS = 100
 /**
  * The longest invitation that is parsed. It allows for a WebSocket address, whose hostname can have 253 characters.
- * Version 0.3.0 accepts only `MAX_INVITATION_CHARS`.
  */
 const MAX_READ_CHARS = 500
 const MAX_ADDRESSES = 3

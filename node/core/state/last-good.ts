@@ -218,7 +218,7 @@ function recover(file: string): void {
   syncToDiskSync(dirname(file))
 }
 
-/** Call at startup. Also refreshes the copies of files that were edited by hand or written by an older version. */
+/** Call at startup. Also refreshes the copies of files that were edited by hand, or have none yet. */
 export function recoverAll(dataDir: string): void {
   for (const name of RESTORED_FILES) {
     recover(join(dataDir, name))

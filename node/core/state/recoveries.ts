@@ -20,7 +20,7 @@ const OUTCOMES: Record<Recoveries[string], string> = {
   lost: 'was damaged and had no good copy, so its content is lost',
   missing: 'was missing and was restored from its last good copy (to reset it, stop the node and delete it again)',
   dropped: 'was damaged and may have lost or changed records, such as rules of datasets (see `swarm data list`)',
-  changed: 'is damaged, or was changed by an older Swarm (see `swarm data list`)'
+  changed: 'is damaged (see `swarm data list`)'
 }
 
 export const CONFIRM_COMMAND = 'swarm friend confirm'

@@ -151,7 +151,7 @@ export type Stored<Name extends keyof typeof SCHEMAS> = z.infer<ReturnType<(type
 
 /**
  * What a join token or project key holds to enter a private network: its secret, or a managed network's ID and a
- * ticket. They share a field, so that older releases reject a ticket instead of running in a network without a secret.
+ * ticket.
  */
 export function networkAccessSchema() {
   return z.union([z.base64url(), z.object({ id: z.hex(), ticket: z.base64url() })])

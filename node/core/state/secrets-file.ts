@@ -11,7 +11,7 @@ const StoredNetwork = z.object({
     .base64url()
     .length(Math.ceil((SECRET_BYTES * 4) / 3))
     .optional(),
-  /** Set for a managed network. One that was upgraded keeps its secret, for members with an older release. */
+  /** Set for a managed network. One that was upgraded keeps its secret, for members that have not confirmed the upgrade. */
   id: z.string().regex(NETWORK_ID).optional(),
   /** Set until this node is a member of the managed network. It has the seed of an invitation, unless it is the founder. */
   credential: z.object({ seed: z.base64url().optional() }).optional(),

@@ -21,7 +21,6 @@ export function readState<T>(file: string, name = basename(file)): T | undefined
   if (value !== undefined) return value
   const copy = goodCopyPath(file)
   const source = copy === undefined ? 'a backup, or move it away to start without it' : `its last good copy ${copy}`
-  // Released commands report this code for every state file.
   throw new SwarmError('StateError', 'ERR_PEOPLE_DAMAGED', `${file} is damaged: restore it from ${source}`)
 }
 

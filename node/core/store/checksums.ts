@@ -1,6 +1,6 @@
 /**
  * Checksums of the database's rules for privacy and spending. They say which rule is damaged, also after
- * LevelDB has copied the damage into a new table. They have separate keys, which older releases ignore.
+ * LevelDB has copied the damage into a new table.
  */
 import { crc32 } from 'node:zlib'
 import * as z from 'zod'
@@ -56,8 +56,8 @@ export interface Mismatch {
 }
 
 /**
- * Reports the rules that have changed or are gone. Since an older release may have changed them, the readable ones stay,
- * with new checksums.
+ * Reports the rules that have changed or are gone. The readable ones stay, with new checksums, for their owner
+ * to check. A rule that never had a checksum gets one.
  */
 export async function checkRules(db: Db, onMismatch: (mismatches: Mismatch[]) => void): Promise<void> {
   const mismatches: Mismatch[] = []

@@ -109,16 +109,16 @@ test('a last write that a power cut tore is no damage', async (t) => {
   })
 })
 
-test('a rule of an older release is no damage, and one that it changed is named until the owner confirms', async (t) => {
+test('a rule without a checksum is no damage, and one that differs from its checksum is named until the owner confirms', async (t) => {
   const dir = scratch(t)
-  const asOlderRelease = async (only: string): Promise<void> => {
+  const putWithoutChecksum = async (only: string): Promise<void> => {
     await using db = new Level(join(dir, 'store'))
     await db.put('!data!name scans', rule('scans', only).toString())
   }
   const warnings = () => withStore(dir, async () => recoveryWarnings(dir).join())
-  await asOlderRelease('mine')
+  await putWithoutChecksum('mine')
   t.is(await warnings(), '')
-  await asOlderRelease('friends')
+  await putWithoutChecksum('friends')
   for (const start of ['first', 'second']) t.regex(await warnings(), /the rule of dataset scans is damaged/, start)
   confirmRecoveries(dir)
   await withStore(dir, ({ data }) => data.del('name scans'))

@@ -1,6 +1,6 @@
 /**
  * An incremental version of `serialize` from `node:v8` for large states, which yields to the event loop between slices.
- * The output can be read by the ordinary `deserialize`, including in version 0.1.0.
+ * The output can be read by the ordinary `deserialize`.
  */
 import { deepStrictEqual } from 'node:assert'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'

@@ -84,7 +84,7 @@ export async function writeSnapshot(
 export async function soleSnapshot(snapshot: Snapshot<unknown>): Promise<Array<[key: string, value: Buffer]>> {
   const key = sequenceKey(snapshot.position.seq)
   const value = await encode(snapshot)
-  // Both keys parse as the same number, in older versions too.
+  // Both keys parse as the same number.
   return [key, `${key}.0`].map((each) => [each, value])
 }
 

@@ -5,7 +5,7 @@ export function usesWebSocket(address: { toString: () => string }): boolean {
 
 /**
  * Moves the first WebSocket address to second position, so that a truncated list still works from behind a proxy. A
- * plain address stays first, because older versions cannot dial WebSockets.
+ * plain address stays first, for peers that need no proxy.
  */
 export function withWebSocketSecond<T extends { toString: () => string }>(addresses: readonly T[]): T[] {
   const web = addresses.filter(usesWebSocket)

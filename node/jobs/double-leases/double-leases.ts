@@ -154,7 +154,7 @@ export class DoubleLeases {
   async #queryWitness(peer: PeerId, request: Omit<DoubleLeaseRequest, 'kind' | 'job' | 'attempt'>): Promise<string> {
     const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const full: DoubleLeaseRequest = { kind: 'promise', job: '', attempt: 0, ...request }
-    // Older versions do not support this request, and other peers may be offline. The next job tries again.
+    // The peer may be offline. The next job tries again.
     const response = await requestTransferJson(this.#options.p2p, peer, full, signal, MAX_RESPONSE_BYTES).catch(
       () => undefined
     )
