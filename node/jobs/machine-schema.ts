@@ -61,7 +61,7 @@ export const ReportSchema = z.object({
     .optional()
     .describe('it sends no report, so it may charge you less, or refuse your jobs'),
   isTemporary: z.literal(true).optional().describe('it belongs to a pool or to CI, or runs for a set time'),
-  hasToken: z.boolean().optional().describe('whether it joined with a token; absent up to version 0.7.0'),
+  hasToken: z.boolean().optional().describe('whether it joined with a token; absent if it has not said so'),
   details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
 })
 
@@ -88,7 +88,7 @@ const QueueReportSchema = z.object({
   ...all(Span.optional(), 'closesInMs', 'backfillMs')
 })
 
-/** A report as it is sent. Releases up to 0.6.0 ignore `queue`, and an invalid one leaves the rest usable. */
+/** A report as it is sent. An invalid `queue` leaves the rest usable. */
 export const SentReportSchema = ReportSchema.extend({ queue: QueueReportSchema.optional().catch(undefined) })
 
 export const KnownMachineSchema = z.object({

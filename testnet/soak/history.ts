@@ -54,9 +54,9 @@ async function writeNodeHistory(
     const jobs = role === 'requester' ? nodeReceipts.map(({ receipt }) => endedJob(receipt.body, dataDir)) : []
     for (let at = 0; at < jobs.length; at += ENTRIES_PER_SLICE)
       await history.put(jobs.slice(at, at + ENTRIES_PER_SLICE))
-    const { receipts: section, receiptTimes: times, journal } = nodeStore
+    const { receipts: section, receiptTimes: times } = nodeStore
     const { peer: self, sign } = identity
-    const receipts = new Receipts({ self, sign, verify: createVerify(), network, section, times, journal })
+    const receipts = new Receipts({ self, sign, verify: createVerify(), network, section, times })
     await receipts.store(nodeReceipts)
   } finally {
     await nodeStore.close()

@@ -1,6 +1,6 @@
 /** Redacts the names, commands and log lines of other users' jobs, because data in a backup cannot be deleted later. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { applyAllPeer, initialPeer, type PeerRecord, type PeerState, withoutVolatile } from '../../../protocol/peer.ts'
+import { initialPeer, type PeerState, withoutVolatile } from '../../../protocol/peer.ts'
 import { withoutHostedText } from '../../../protocol/provider/redact.ts'
 import { redacted } from '../../core/events/redact.ts'
 import { SectionName } from '../../core/store/database.ts'
@@ -9,6 +9,8 @@ import { checkEntry, decodeEntry, entryHash, FIRST_HASH } from '../../core/store
 import { damagedStore } from '../../core/store/errors.ts'
 import { decodeSnapshot, type Snapshot, soleSnapshot } from '../../core/store/snapshot.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
+import { type OldState, replayOld } from '../../jobs/migrations/protocol.ts'
+import { hasLedger } from '../../jobs/migrations/reputation.ts'
 
 /** Sections whose keys name only this node's own jobs. */
 const OWN_JOB_SECTIONS: readonly string[] = [SectionName.jobs, SectionName.history, SectionName.audit]
@@ -19,7 +21,7 @@ export class Redaction {
   readonly #dataDir: string
   readonly #ownJobs = new Set<string>()
   readonly #journal: Array<{ seq: number; bytes: Buffer }> = []
-  #snapshot: Snapshot<PeerState> = { position: { seq: 0, hash: FIRST_HASH }, state: initialPeer() }
+  #snapshot: Snapshot<OldState> = { position: { seq: 0, hash: FIRST_HASH }, state: initialPeer() }
 
   constructor(self: PeerId, dataDir: string) {
     this.#self = self
@@ -38,7 +40,9 @@ export class Redaction {
     const { position, state } = this.#replay()
     if (position.seq === 0) return
     const provider = { ...state.provider, table: withoutHostedText(state.provider.table, this.#self) }
-    for (const [key, value] of await soleSnapshot({ position, state: { ...state, provider } }))
+    // Without a ledger, the migration after a restore builds one from the receipts.
+    const standing = hasLedger(this.#snapshot.state) ? state.standing : undefined
+    for (const [key, value] of await soleSnapshot({ position, state: { ...state, provider, standing } }))
       yield [lineOf([`!${SectionName.snapshots}!${key}`, value])]
   }
 
@@ -69,7 +73,7 @@ export class Redaction {
         this.#journal.push({ seq: Number(name), bytes })
         return undefined
       case SectionName.snapshots:
-        this.#snapshot = decodeSnapshot<PeerState>(bytes) ?? this.#snapshot
+        this.#snapshot = decodeSnapshot<OldState>(bytes) ?? this.#snapshot
         return undefined
       case SectionName.hosted: {
         const hosted = tryParseJsonObject(bytes)
@@ -83,19 +87,20 @@ export class Redaction {
 
   /**
    * Replays the journal onto the snapshot, with the same rule as node startup: only the last entry may be incomplete.
+   * A stopped node's store may not be migrated yet, and a backup leaves it so.
    */
   #replay(): Snapshot<PeerState> {
     let { position } = this.#snapshot
-    const records: PeerRecord[] = []
+    const records: unknown[] = []
     for (const { seq, bytes } of this.#journal) {
       if (seq <= position.seq) continue
       const fault = seq === position.seq + 1 ? checkEntry(seq, bytes, position.hash) : 'gap'
       if (fault === 'checksum' && seq === this.#journal.at(-1)?.seq) break
       if (fault !== undefined)
         throw damagedStore(this.#dataDir, `journal entry ${seq}: ${fault}; no backup was written`)
-      records.push(...(decodeEntry(bytes) as PeerRecord[]))
+      records.push(...decodeEntry(bytes))
       position = { seq, hash: entryHash(bytes) }
     }
-    return { position, state: withoutVolatile(applyAllPeer(this.#snapshot.state, records)) }
+    return { position, state: withoutVolatile(replayOld(this.#snapshot.state, records)) }
   }
 }

@@ -1288,7 +1288,7 @@ export interface DataHolder {
   digest?: string | undefined
   /** the job is older than the audit trail, so it may have had more holders */
   isFromHistory: boolean
-  deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
+  deletion: 'not-requested' | 'deferred' | 'open' | 'shared' | 'confirmed'
   /** why the deletion is deferred or open; it can quote the provider */
   reason: string
 }
@@ -2187,7 +2187,7 @@ export interface Operations {
         isFromAdvert?: true | undefined
         /** it belongs to a pool or to CI, or runs for a set time */
         isTemporary?: true | undefined
-        /** whether it joined with a token; absent up to version 0.7.0 */
+        /** whether it joined with a token; absent if it has not said so */
         hasToken?: boolean | undefined
         /** only from a machine that counts this node as its owner's */
         details?:

@@ -23,7 +23,6 @@ export function deletionText({ deletion, reason, remaining = [] }: Omit<HolderVi
     'not-requested': 'not requested',
     deferred: `deferred: ${reason}`,
     open: `open: ${reason}`,
-    unable: 'unable: it runs Swarm 0.3.0 or older',
     shared: `says it deleted all but ${[...kinds].join(' and ')} that another requester also uses`,
     confirmed: 'says it deleted'
   }

@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { compact, flush } from './compact.ts'
-import { type Change, createDatabase, type Database, section, type Section, SectionName } from './database.ts'
+import { createDatabase, type Database, section, type Section, SectionName } from './database.ts'
 import { dumpDatabase } from './dump.ts'
 import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
@@ -45,7 +45,6 @@ export class Store {
   readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
-  readonly paidStamp: Change
   #db: Database
   #dir: string
   #snapshots: Section
@@ -70,7 +69,6 @@ export class Store {
     this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
-    this.paidStamp = { type: 'del', key: LAST_WRITE_KEY }
     this.journal = new Journal(db, section(db, SectionName.journal), dir)
   }
 

@@ -4,7 +4,6 @@
  */
 import { EndCause, type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
-import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 
 type JobEnding = Pick<Outcome, 'cause' | 'detail' | 'reasonCode' | 'peer'>
@@ -17,7 +16,7 @@ const LIMIT_NAMES: Readonly<Record<string, string>> = {
 
 /** The name of the spending limit at which this node stopped the job, if it did. */
 export function reachedLimit(end: JobEnding): string | undefined {
-  return end.cause === EndCause.unpaid && end.peer === '' ? ownValue(LIMIT_NAMES, reasonCodeOf(end) ?? '') : undefined
+  return end.cause === EndCause.unpaid && end.peer === '' ? ownValue(LIMIT_NAMES, end.reasonCode ?? '') : undefined
 }
 
 const CAUSE_NAMES: Readonly<Record<EndCause, string>> = {

@@ -5,17 +5,18 @@
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { decimalOf, formatAmount, parseAmount } from './money.ts'
-import type { RefusalExample } from '../../../protocol/fit/mismatch.ts'
-import { mismatchIn } from '../../../protocol/older-texts.ts'
+import type { MismatchFields, RefusalExample } from '../../../protocol/fit/mismatch.ts'
+
+const NO_FIELDS: MismatchFields = { field: '', asked: '', have: '' }
 
 export interface PriceRefusal extends RefusalExample {
-  /** The currency of the job's limit. Absent if the job has none, and in responses from nodes up to 0.5.0. */
+  /** The currency of the job's limit. Absent if the job has none. */
   limitUnit?: string | undefined
 }
 
 /** The allowed and actual prices per GPU hour in a refusal. Undefined unless the price was simply too high. */
 export function priceExcess(refusal: RefusalExample): { allowedMicro: number; priceMicro: number } | undefined {
-  const { field, asked, have } = mismatchIn(refusal)
+  const { field, asked, have } = refusal.mismatch ?? NO_FIELDS
   const isPrice = field === 'priceMicroPerGpuHour' || field === 'maxPriceMicroPerGpuHour'
   if (!isPrice || ![asked, have].every((micro) => /^\d{1,15}$/.test(micro))) return undefined
   return { allowedMicro: Number(asked), priceMicro: Number(have) }
@@ -26,13 +27,13 @@ export function obstacleText(refusal: PriceRefusal): string | undefined {
   const obstacle = obstacleIn(refusal, refusal.limitUnit)
   // Include the detail only for a price ceiling, where the user must decide on the new price. Other details change
   // while a job waits, so the message would be repeated.
-  const detail = mismatchIn(refusal).field === 'ceiling' ? priceDetail(refusal) : ''
+  const detail = refusal.mismatch?.field === 'ceiling' ? priceDetail(refusal) : ''
   return detail === '' ? obstacle : `${obstacle} (${detail})`
 }
 
 /** @returns '' if the general explanation needs no detail */
 export function priceDetail(refusal: PriceRefusal): string {
-  const { field, asked, have } = mismatchIn(refusal)
+  const { field, asked, have } = refusal.mismatch ?? NO_FIELDS
   const excess = priceExcess(refusal)
   if (excess !== undefined) {
     // Adverts are compared only in credits.

@@ -6,7 +6,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
 import { DeletionRequests, type DeletionRequestsOptions } from './deletion-requests.ts'
-import { fromHistory, type TrailEntry, withDatasets } from './entry.ts'
+import { type TrailEntry, withDatasets } from './entry.ts'
 import type { Holder, HolderView } from './holder.ts'
 import { dataFlows, derivedFrom, type PastJobs } from './named-later.ts'
 import type { DatasetTrailJson } from './schema.ts'
@@ -22,7 +22,7 @@ export type AuditOptions = DeletionRequestsOptions & PastJobs & { library: Pick<
 export class Audit {
   readonly #options: AuditOptions
   readonly #requests: DeletionRequests
-  #importedNamesJson = ''
+  #tracedNamesJson = ''
 
   constructor(options: AuditOptions) {
     this.#options = options
@@ -37,7 +37,7 @@ export class Audit {
   async names(): Promise<string[]> {
     const { trail, library, stateOf } = this.#options
     await trail.catchUp(stateOf())
-    await this.#importHistory()
+    await this.#addDerivedJobs()
     await trail.settled()
     return [...new Set([...library.names().map(({ name }) => name), ...(await trail.names())])].sort()
   }
@@ -75,9 +75,9 @@ export class Audit {
 
   /** Returns the holders of one job's content. */
   async ofJob(job: JobId): Promise<HolderView[]> {
-    const { trail, history } = this.#options
+    const { trail } = this.#options
     await trail.settled()
-    const entry = (await trail.get(job)) ?? (await history.get(job).then((past) => past && fromHistory(past)))
+    const entry = await trail.get(job)
     return entry === undefined ? [] : await this.#holderViews(entry)
   }
 
@@ -94,49 +94,38 @@ export class Audit {
     )
   }
 
-  /**
-   * Imports the job history into the audit trail. Runs once per process, because an older version may have used the
-   * store in between, and again whenever the named datasets change.
-   */
-  async #importHistory(): Promise<void> {
-    const { history, trail, library } = this.#options
+  /** Adds each named dataset to the jobs that used its files before it had the name. Runs when the names change. */
+  async #addDerivedJobs(): Promise<void> {
+    const { trail, library } = this.#options
     const namedDatasets = library.names()
-    if (this.#importedNamesJson === JSON.stringify(namedDatasets)) return
-    for await (const slice of history.newestFirst()) {
-      const entries = slice.map(fromHistory).filter(({ datasets }) => datasets.length > 0)
-      await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (existing) => existing ?? entry)))
-    }
+    if (this.#tracedNamesJson === JSON.stringify(namedDatasets)) return
     const flows = namedDatasets.length === 0 ? [] : await dataFlows(this.#options)
     for (const dataset of namedDatasets)
       for (const { job } of await derivedFrom(dataset, flows))
         await trail.update(job, (entry) => entry && withDatasets(entry, [{ name: dataset.name }]))
-    this.#importedNamesJson = JSON.stringify(namedDatasets)
+    this.#tracedNamesJson = JSON.stringify(namedDatasets)
   }
 
   async #holderViews(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {
     const { job, name: jobName, endedAt: jobEndedAt, isFromHistory } = entry
     const digest = entry.datasets.find(({ name }) => name === dataset)?.digest
     return await Promise.all(
-      entry.holders.map(async (holder) => {
-        const { isUnable: _, ...publicFields } = holder
-        return {
-          ...publicFields,
-          job,
-          jobName,
-          jobEndedAt,
-          digest,
-          isFromHistory,
-          ...(await this.#deletionOf(entry, holder))
-        }
-      })
+      entry.holders.map(async (holder) => ({
+        ...holder,
+        job,
+        jobName,
+        jobEndedAt,
+        digest,
+        isFromHistory,
+        ...(await this.#deletionOf(entry, holder))
+      }))
     )
   }
 
   async #deletionOf(entry: TrailEntry, holder: Holder): Promise<Pick<HolderView, 'deletion' | 'reason'>> {
-    const { peer, confirmedAt, remaining = [], isUnable } = holder
+    const { peer, confirmedAt, remaining = [] } = holder
     if (confirmedAt !== undefined) return { deletion: remaining.length === 0 ? 'confirmed' : 'shared', reason: '' }
     if (!entry.isDeletionRequested) return { deletion: 'not-requested', reason: '' }
-    if (isUnable === true) return { deletion: 'unable', reason: '' }
     const reason = await this.#requests.whyDeferred(entry, peer)
     if (reason !== undefined) return { deletion: 'deferred', reason }
     return { deletion: 'open', reason: this.#requests.whyOpen(entry.job, peer) }

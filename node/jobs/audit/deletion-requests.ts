@@ -178,14 +178,11 @@ export class DeletionRequests {
       { job, digests: [...new Set(digests.concat(storedResultDigest ?? []))] },
       signal
     )
-    if (response.status !== 'deleted') {
-      await this.#save(job, peer, { isUnable: response.status === 'unsupported' })
-      return response.status === 'not-yet' ? response.reason : 'it has not been upgraded'
-    }
+    if (response.status !== 'deleted') return 'reason' in response ? response.reason : ''
     const { remaining } = response.statement
     const isInUse = remaining.some(({ reason }) => reason === 'in-use')
     const confirmedAt = isInUse ? undefined : clock.wallMs()
-    await this.#save(job, peer, { isUnable: false, statement: response.signed, remaining, confirmedAt })
+    await this.#save(job, peer, { statement: response.signed, remaining, confirmedAt })
     return isInUse ? 'it says that another job still uses some of the content' : undefined
   }
 

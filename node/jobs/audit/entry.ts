@@ -2,7 +2,6 @@
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import { type Job, memberOf } from '../../../protocol/requester/job.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
-import type { HistoryEntry } from '../history/history.ts'
 import type { Holder } from './holder.ts'
 
 export interface TrailEntry {
@@ -82,30 +81,7 @@ export function withDatasets(entry: TrailEntry, datasets: TrailEntry['datasets']
   return { ...entry, datasets: [...entry.datasets, ...added] }
 }
 
-/** Builds an entry from the job history, which records only the members of a job's last attempt. */
-export function fromHistory({ view, record }: HistoryEntry): TrailEntry {
-  // Skip members that have no lease number (`epoch`). They were only planned, as in a dry run.
-  const members = view.members.filter(({ epoch }) => epoch > 0 || view.startedAt !== undefined)
-  return {
-    job: view.job,
-    name: view.name,
-    endedAt: view.endedAt,
-    ...contentOf(record),
-    isFromHistory: true,
-    isDeletionRequested: false,
-    holders: members.map(({ peer, name, region, relation }) => ({
-      peer,
-      name,
-      region,
-      attempts: [view.attempt],
-      fromAt: view.submittedAt,
-      relation: relation ?? 'unknown',
-      role: 'member'
-    }))
-  }
-}
-
-function contentOf(record: JobRecord | undefined): Pick<TrailEntry, 'datasets' | 'digests'> {
+export function contentOf(record: JobRecord | undefined): Pick<TrailEntry, 'datasets' | 'digests'> {
   const { data = [], datasets = [], image } = record ?? {}
   const indirect = datasets.filter(({ name }) => !data.some((set) => set.name === name))
   return {

@@ -4,10 +4,7 @@ import type { HolderSchema, HolderViewSchema } from './schema.ts'
 
 export type DeletionState = HolderView['deletion']
 
-export interface Holder extends z.infer<typeof HolderSchema> {
-  /** The provider's version does not support deletion requests. */
-  isUnable?: boolean | undefined
-}
+export type Holder = z.infer<typeof HolderSchema>
 
 export type HolderView = z.infer<typeof HolderViewSchema>
 

@@ -5,10 +5,10 @@ import { ReceiptSchema } from '../job-schema.ts'
 import { KnownAsSchema } from '../people/schema.ts'
 
 /**
- * `deferred`: the job or its result is still needed. `open`: requested, with no final response. `unable`: the provider
- * runs 0.3.0 or older. `shared`: confirmed, except for content that another requester also uploaded there.
+ * `deferred`: the job or its result is still needed. `open`: requested, with no final response. `shared`: confirmed,
+ * except for content that another requester also uploaded there.
  */
-export const DELETION_STATES = ['not-requested', 'deferred', 'open', 'unable', 'shared', 'confirmed'] as const
+export const DELETION_STATES = ['not-requested', 'deferred', 'open', 'shared', 'confirmed'] as const
 
 /** Content that a provider did not delete, with the reason. */
 const RemainingSchema = z.object({

@@ -6,6 +6,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { systemClock as clock } from '../../core/clock.ts'
 import { openStore, type Store } from '../../core/store/store.ts'
 import { History, type HistoryEntry } from '../history/history.ts'
+import { completeTrail } from '../migrations/audit.ts'
 import { Audit } from './audit.ts'
 import { Trail } from './trail.ts'
 
@@ -40,12 +41,13 @@ test('no journal entry completes before earlier Awards are recorded, and every a
   )
 })
 
-test('an older job comes from the history, outlives it, and its 0.3.0 provider is unable', async (t) => {
+test('a job from before the trail comes from the history, outlives it, and its provider is asked to delete', async (t) => {
   const store = await storeOf(t)
   const history = new History(store.history)
   const view = { job, submittedAt: 1, startedAt: 2, members: [{ peer: 'anna' }] }
   const record = { unpacked: [], data: [{ name: 'old', root: '/old', manifest: { sha256: 'ab' } }] }
   await history.put([{ view, record, diskBytes: 0 } as unknown as HistoryEntry])
+  await completeTrail({ store })
   const asked = Promise.withResolvers<void>()
   const audit = new Audit({
     history,
@@ -59,7 +61,7 @@ test('an older job comes from the history, outlives it, and its 0.3.0 provider i
     client: {
       async forget() {
         asked.resolve()
-        return { status: 'unsupported' }
+        return { status: 'not-yet', reason: 'a lease runs' }
       }
     }
   })
@@ -68,6 +70,6 @@ test('an older job comes from the history, outlives it, and its 0.3.0 provider i
   await audit.stop()
   await history.forgetBefore(10, async () => {})
   t.like((await audit.where('old')).holders, [
-    { peer: 'anna', relation: 'unknown', isFromHistory: true, deletion: 'unable' }
+    { peer: 'anna', relation: 'unknown', isFromHistory: true, deletion: 'open', reason: 'a lease runs' }
   ])
 })

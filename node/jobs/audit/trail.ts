@@ -132,19 +132,9 @@ export class Trail {
   }
 
   async #put(entry: TrailEntry): Promise<void> {
-    const { job, datasets, holders } = entry
-    const isPending = entry.isDeletionRequested && holders.some(({ confirmedAt }) => confirmedAt === undefined)
-    const indexes = datasets.flatMap(({ name }) => [`name/${name}`, `data/${name}/${job}`])
-    await this.#section.batch(
-      [
-        { type: 'put', key: `job/${job}`, value: Buffer.from(JSON.stringify(entry)) },
-        ...indexes.map((key) => ({ type: 'put' as const, key, value: INDEX_VALUE })),
-        isPending ? { type: 'put', key: `open/${job}`, value: INDEX_VALUE } : { type: 'del', key: `open/${job}` }
-      ],
-      SYNCED
-    )
-    if (isPending) this.pending.set(job, entry)
-    else this.pending.delete(job)
+    await this.#section.batch(entryChanges(entry), SYNCED)
+    if (isPending(entry)) this.pending.set(entry.job, entry)
+    else this.pending.delete(entry.job)
   }
 
   async #keys(prefix: string): Promise<string[]> {
@@ -160,4 +150,19 @@ export class Trail {
     }
     return entries
   }
+}
+
+/** The writes that store an entry with its indexes. */
+export function entryChanges(entry: TrailEntry) {
+  const { job, datasets } = entry
+  const put = (key: string, value = INDEX_VALUE) => ({ type: 'put' as const, key, value })
+  return [
+    put(`job/${job}`, Buffer.from(JSON.stringify(entry))),
+    ...datasets.flatMap(({ name }) => [put(`name/${name}`), put(`data/${name}/${job}`)]),
+    isPending(entry) ? put(`open/${job}`) : { type: 'del' as const, key: `open/${job}` }
+  ]
+}
+
+function isPending({ isDeletionRequested, holders }: TrailEntry): boolean {
+  return isDeletionRequested && holders.some(({ confirmedAt }) => confirmedAt === undefined)
 }

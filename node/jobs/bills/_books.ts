@@ -55,8 +55,8 @@ export async function openBooks(
     await store.close()
     rmSync(dir, { recursive: true })
   })
-  const { receipts: section, receiptTimes: times, journal, paidReceipts: paid } = store
-  const receipts = new Receipts({ self, sign, section, times, journal, network: 'test', verify: createVerify() })
+  const { receipts: section, receiptTimes: times, paidReceipts: paid } = store
+  const receipts = new Receipts({ self, sign, section, times, network: 'test', verify: createVerify() })
   await receipts.store(known)
   const mine = [self]
   const friends = { [LAB.peer]: 'lab', [ANNA.peer]: 'anna', [ANNAS_LAPTOP.peer]: 'anna' }

@@ -111,16 +111,3 @@ test('a provider that vanishes without a receipt costs what the monthly limit co
   const payer = running(['a']).pass(3_600_000)
   t.deepEqual([jobCost(payer.job(), payer.wallMs)[0]?.spentMicro], payer.spent())
 })
-
-test("an older workload's estimate starts its account once, and its running job is not counted twice", async (t) => {
-  const payer = running(['a'])
-  const restart = await openLedger(t, payer)
-  const estimate = [{ currency: 'USD', spentMicro: 1_030_000, microPerHour: 0 }]
-  const [, first] = await restart()
-  first.seed('map/render', estimate, [JOB])
-  first.add(JOB, ['map/render'])
-  payer.receipt(29_000)
-  const [, second] = await restart()
-  second.seed('map/render', estimate)
-  t.like(second.of('map/render'), [{ spentMicro: 1_029_000 }])
-})

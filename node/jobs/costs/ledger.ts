@@ -29,11 +29,6 @@ export interface Account {
 export interface WorkloadCosts {
   /** Counts a job towards these workloads, and lists it under them. It may be called again for the same job. */
   add: (job: JobId, workloads: readonly string[]) => void
-  /**
-   * Initializes the account of a workload that was started by an older release. Does nothing if it has an account.
-   * @param spent the workload's own estimate, which includes its running jobs
-   */
-  seed: (workload: string, spent: readonly Cost[], running?: readonly JobId[]) => void
   of: (workload: string) => Cost[]
   activeJobs: (workload: string) => JobId[]
   /** Forgets the cost of a workload and its parts, so that the next one with its name starts at zero. */
@@ -68,10 +63,6 @@ export class CostLedger {
         const liveJob = stateOf().jobs[job]
         if (liveJob !== undefined) this.#recordParent(job, workloads)
         if (liveJob !== undefined && liveJob.endedAt === undefined) this.#add(job, workloads)
-      },
-      seed: (workload, spent, running = []) => {
-        const unsettledJobs = running.flatMap((job) => stateOf().jobs[job] ?? [])
-        this.#seed(workload, spent, unsettledJobs, now())
       },
       of: (workload) => {
         const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
@@ -117,17 +108,6 @@ export class CostLedger {
       const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
       if (!jobs.includes(job)) this.#set(workload, { jobs: [...jobs, job], settled })
     }
-    this.#save().catch(this.#onFailure)
-  }
-
-  #seed(workload: string, spent: readonly Cost[], unsettledJobs: readonly Job[], wallMs: number): void {
-    if (this.#accounts.has(workload) || sumCosts(spent).length === 0) return
-    const counted = sumCosts(unsettledJobs.flatMap((job) => jobCost(job, wallMs)))
-    const settled = spent.map((cost) => {
-      const openMicro = counted.find(({ currency }) => currency === cost.currency)?.spentMicro ?? 0
-      return { ...cost, spentMicro: Math.max(0, cost.spentMicro - openMicro) }
-    })
-    this.#set(workload, { jobs: unsettledJobs.map(({ job }) => job), settled })
     this.#save().catch(this.#onFailure)
   }
 

@@ -2,7 +2,6 @@
 import { EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
 import { matchesParent, type Parent } from '../parent.ts'
-import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
 /** Aliases for several phases or causes. `failed` covers every unsuccessful end except a stop by the user. */
 const STATE_ALIASES = ['active', 'failed'] as const
@@ -52,12 +51,7 @@ export function matchesFacts(facts: JobFacts, query: JobQuery): boolean {
 /** Whether the job was only planned, and never ran. */
 function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobView): boolean {
   if (startedAt !== undefined || logParts.length > 0) return false
-  return dryRun === true || phase === JobPhase.planned || reasonCodeOf(outcome) === ReasonCode.planOnly
-}
-
-/** Older versions did not set `dryRun`, but only a dry run succeeds without starting a program. */
-export function isDryRun({ dryRun, outcome, startedAt }: Pick<JobView, 'dryRun' | 'outcome' | 'startedAt'>): boolean {
-  return dryRun === true || (outcome?.cause === EndCause.succeeded && startedAt === undefined)
+  return dryRun === true || phase === JobPhase.planned || outcome?.reasonCode === ReasonCode.planOnly
 }
 
 function statesOf({ phase, outcome, dryRun }: JobView): string[] {

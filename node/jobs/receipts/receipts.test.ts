@@ -6,6 +6,7 @@ import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { ReceiptQuery } from '../job.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { openStore } from '../../core/store/store.ts'
+import { indexReceipts } from '../migrations/receipts.ts'
 import { signedReceipt } from './_receipt.ts'
 import { type KnownReceipt, Receipts } from './receipts.ts'
 import { RECEIPTS_PER_SLICE, timeKey } from './times.ts'
@@ -35,21 +36,17 @@ function folder(t: ExecutionContext): string {
   return dir
 }
 
-/** Opens the receipts of a data folder. `crash` ends without `Receipts.close`. */
-async function open(dir: string, checked: Verify = verify) {
+/** Opens the receipts of a data folder. */
+async function open(dir: string, checked: Verify = verify, network = 'test') {
   const store = await openStore({ dir })
-  await store.recover({ initial: () => 0, apply: (count: number) => count + 1 })
-  const options = { self: REQUESTER.peer, sign: REQUESTER.sign, network: 'test', verify: checked }
-  const { receipts: section, receiptTimes: times, journal } = store
-  const receipts = new Receipts({ ...options, section, times, journal })
-  await receipts.open()
+  const options = { self: REQUESTER.peer, sign: REQUESTER.sign, network, verify: checked }
+  const receipts = new Receipts({ ...options, section: store.receipts, times: store.receiptTimes })
   return {
     receipts,
     store,
     /** Numbers of the jobs whose receipts are listed. */
     jobs: async (query?: ReceiptQuery) =>
       (await Array.fromAsync(receipts.list(query))).map(({ job }) => Number.parseInt(job.slice(2), 16)),
-    crash: async () => await store.close(),
     close: async () => {
       await receipts.close()
       await store.close()
@@ -57,13 +54,13 @@ async function open(dir: string, checked: Verify = verify) {
   }
 }
 
-/** Stores receipts as release 0.1.0 does: without the list by time, and with a journal that goes on. */
+/** Stores receipts as release 0.1.0 does, without the index by time, and migrates them. */
 async function storeAsReleased(dir: string, receipts: readonly KnownReceipt[]): Promise<void> {
-  const { store, receipts: current, crash } = await open(dir)
+  const { store, receipts: current, close } = await open(dir)
   await current.store(receipts)
   await store.receiptTimes.clear()
-  await store.journal.append(['restarted'])
-  await crash()
+  await indexReceipts({ store, self: REQUESTER.peer })
+  await close()
 }
 
 /** Counts the checked signatures, in all and the most in one iteration of the event loop. */
@@ -130,23 +127,6 @@ test('the receipts of a job are found without reading those of others', async (t
   await close()
 })
 
-test('what another version or a crashed node stored is in the list too', async (t) => {
-  const dir = folder(t)
-  const [one, two, three] = receiptsOf(3) as [KnownReceipt, KnownReceipt, KnownReceipt]
-  const before = await open(dir)
-  await before.receipts.store([one])
-  await before.jobs()
-  await before.close()
-  const { store, receipts, crash } = await open(dir)
-  await store.journal.append(['restarted'])
-  await receipts.store([two, three])
-  await store.receiptTimes.clear({ gt: timeKey({ endedAt: 1_790_000_000_001, id: '' }) })
-  await crash()
-  const after = await open(dir)
-  t.deepEqual(await after.jobs(), [2, 1, 0])
-  await after.close()
-})
-
 test('a receipt keeps its second signature, and a dispute replaces none', async (t) => {
   const { receipts, close } = await open(folder(t))
   const [both] = receiptsOf(1) as [KnownReceipt]
@@ -178,4 +158,7 @@ test('a receipt with a wrong signature or of another network is not listed', asy
   t.deepEqual(await jobs({ job: jobId(1) }), [])
   t.deepEqual(await jobs({ job: jobId(9) }), [])
   await close()
+  const moved = await open(dir, verify, 'elsewhere')
+  t.deepEqual(await moved.jobs(), [9], 'it is listed once the node is in that network')
+  await moved.close()
 })

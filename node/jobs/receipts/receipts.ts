@@ -10,7 +10,6 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { receiptId } from '../../../protocol/reputation/receipts.ts'
 import type { ReceiptQuery, ReceiptVerdict, ReceiptView } from '../job.ts'
 import { type Section, storedJson } from '../../core/store/database.ts'
-import type { Journal } from '../../core/store/journal.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import { RECEIPTS_PER_SLICE, ReceiptTimeIndex, timeKey } from './times.ts'
 import { verifyReceipt, type VerifyOptions } from './verify.ts'
@@ -24,7 +23,7 @@ export interface KnownReceipt {
 }
 
 /** The stored JSON value of a receipt. */
-interface StoredReceipt {
+export interface StoredReceipt {
   dispute: string
   signed: boolean
   bytes: string
@@ -34,11 +33,10 @@ export interface ReceiptsOptions extends VerifyOptions {
   section: Section
   /** The database section for the index of receipts by end time. */
   times: Section
-  journal: Pick<Journal, 'seq' | 'settled'>
   sign: Sign
 }
 
-/** The receipts of this node. Open it after the journal was replayed, and close it before the store. */
+/** The receipts of this node. Close it before the store. */
 export class Receipts {
   #options: ReceiptsOptions
   #timeIndex: ReceiptTimeIndex
@@ -46,17 +44,11 @@ export class Receipts {
 
   constructor(options: ReceiptsOptions) {
     this.#options = options
-    const { times, section: receipts, journal, network } = options
-    this.#timeIndex = new ReceiptTimeIndex({ times, receipts, journal, network, read: (value) => this.#read(value) })
-  }
-
-  async open(): Promise<void> {
-    await this.#timeIndex.open()
+    this.#timeIndex = new ReceiptTimeIndex(options.times)
   }
 
   async close(): Promise<void> {
     await this.#storeQueue.idle()
-    await this.#timeIndex.close()
   }
 
   /** Stores the receipts of one job, or of all, that are in the state and not yet in the store. */

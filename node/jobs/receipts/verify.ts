@@ -27,7 +27,7 @@ export function verifyReceipt(bytes: Uint8Array, options: VerifyOptions): Receip
   return foreignVerdict.receipt?.payment === undefined ? localVerdict : foreignVerdict
 }
 
-function networkOf(bytes: Uint8Array): string | undefined {
+export function networkOf(bytes: Uint8Array): string | undefined {
   try {
     return wire.Payload.decode(wire.Envelope.decode(bytes).payload).network
   } catch {

@@ -31,7 +31,8 @@ import { resetDamagedFiles, readState } from '../../../core/state/state-files.ts
 export async function openFoundation(
   inputConfig: Config,
   overrides: Pick<NodeOverrides, 'clock' | 'host'>,
-  cleanup: AsyncDisposableStack
+  cleanup: AsyncDisposableStack,
+  onSlowStart?: (notice: string) => void
 ) {
   const clock = overrides.clock ?? systemClock
   const startedAt = clock.wallMs()
@@ -98,7 +99,8 @@ export async function openFoundation(
   if (host.swept.length > 0) events.emit({ event: 'host:swept', names: host.swept })
   const verify = createVerify()
   const { dataDir, network } = config
-  await migrate({ dataDir, store, self, network, verify, units: host.resources?.units ?? [], wallMs: startedAt })
+  const units = host.resources?.units ?? []
+  await migrate({ dataDir, store, self, network, sign, verify, units, wallMs: startedAt }, onSlowStart)
   return {
     config,
     closedNetwork,

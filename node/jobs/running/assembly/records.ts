@@ -43,8 +43,8 @@ export async function openRecords(
   const { config, clock, store, identity, self, sign, verify, events, warnings, keptSource } = foundation
   const blobs = new BlobStore(join(config.dataDir, 'blobs'), store.blobs)
   const files = new JobFiles(join(config.dataDir, 'jobs'), store.jobs)
-  const { receipts: section, receiptTimes: times, journal } = store
-  const receipts = new Receipts({ self, section, times, journal, network: config.network, sign, verify })
+  const { receipts: section, receiptTimes: times } = store
+  const receipts = new Receipts({ self, section, times, network: config.network, sign, verify })
   const library = new DataLibrary(store.data)
   const onWait = (reason: string): void => events.emit({ event: 'model:waiting', reason })
   const models = new Models(
@@ -97,7 +97,6 @@ export async function openRecords(
   const recovered = await store.recover(stateMachine as Fold<PeerState>)
   if (recovered.replay.truncated)
     warnings.push('the last entry of the journal was incomplete and has been dropped; no other node had relied on it')
-  await receipts.open()
   cleanup.defer(async () => await receipts.close())
   const history = new History(store.history)
   const costLedger = new CostLedger(store.history, (error) =>
@@ -106,7 +105,7 @@ export async function openRecords(
   await costLedger.open()
   cleanup.defer(async () => await costLedger.close())
   const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config })
-  // An older version's snapshot lacks the volatile fields that were added since.
+  // This resets the volatile fields, so adding one needs no migration.
   const state = await endedJobs.settle(withoutVolatile(recovered.state), store, stateMachine.applyAll)
   /** Other requesters' jobs that have run here. */
   const hosted = new HostedJobs({
