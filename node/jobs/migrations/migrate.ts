@@ -5,10 +5,24 @@ import { convertJournal } from './journal.ts'
 import type { Migration, Step } from './migration.ts'
 import { convertTokens } from './peers.ts'
 import { indexReceipts } from './receipts.ts'
+import { convertKeptResults, removeUnmarkedLogins } from './workloads-caches.ts'
+import { convertWorkloads } from './workloads.ts'
 
 /** In order, each with the store version that it leads to. The last is `STORE_VERSION`. */
 const MIGRATIONS: ReadonlyArray<{ version: number; steps: readonly Step[] }> = [
-  { version: 4, steps: [indexReceipts, convertJournal, convertHistory, completeTrail, convertTokens] }
+  {
+    version: 4,
+    steps: [
+      indexReceipts,
+      convertJournal,
+      convertHistory,
+      completeTrail,
+      convertTokens,
+      convertWorkloads,
+      convertKeptResults,
+      removeUnmarkedLogins
+    ]
+  }
 ]
 
 const SLOW_AFTER_MS = 2000
@@ -20,7 +34,7 @@ export async function migrate(migration: Migration, onSlow?: (notice: string) =>
   const pending = MIGRATIONS.filter(({ version }) => version > dataVersion)
   if (pending.length === 0) return
   const notice = `converting ${migration.dataDir} for this release; with many jobs, that can take minutes, once`
-  using _timer = setTimeout(() => onSlow?.(notice), SLOW_AFTER_MS)
+  using _ = setTimeout(() => onSlow?.(notice), SLOW_AFTER_MS)
   // From here on, the release that wrote the data could misread it.
   await store.setDataVersion(dataVersion)
   for (const { version, steps } of pending) {
