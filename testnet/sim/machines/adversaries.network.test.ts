@@ -49,7 +49,7 @@ test('double-bookers lease units twice, and the checker reports the invariants t
   t.true(mean(attacked.metrics.sampled('job_time')) > mean(control.metrics.sampled('job_time')), 'two jobs share a GPU')
 })
 
-test('hoarders take holds that they never use: jobs wait longer, and the hoarders keep their own holds too long', (t) => {
+test('hoarders take holds that they never use, so jobs wait longer', (t) => {
   const jobs = { everyMs: 10_000, nodes: { least: 2, most: 2 } }
   const [control, attacked] = beside({ kind: 'hoarder', part: 0.3 }, { providers: 10, requesters: 6, jobs }, 6 * MINUTE)
   t.deepEqual(control.broken, [])
@@ -58,19 +58,20 @@ test('hoarders take holds that they never use: jobs wait longer, and the hoarder
     lines.filter(({ event }) => event === 'lease:granted').length
   t.true(inVain(attacked) > 1.5 * inVain(control), `${inVain(attacked)} and ${inVain(control)}`)
   t.true(median(attacked.metrics.sampled('match_time')) > 1.5 * median(control.metrics.sampled('match_time')))
-  t.true(attacked.broken.length > 0)
   t.true(
     attacked.broken.every((message) => message.startsWith('I8')),
     attacked.broken[0]
   )
 })
 
-test('an honest provider ends the hold of a hoarder in time', (t) => {
+test('an honest provider ends the hold of a hoarder in time, and hoarders keep their own holds too long', (t) => {
   const [, attacked] = beside(
     { kind: 'hoarder', part: 0.3 },
     { providers: 10, requesters: 6, jobs: { everyMs: 0 } },
     3 * MINUTE
   )
+  // Without jobs, nothing preempts these holds.
+  t.deepEqual([...new Set(attacked.broken.map((message) => message.split(' ')[0]))], ['I8'])
   const awarding = attacked.lines.filter((line) => line.event === 'message:sent' && line['type'] === 'award')
   const hoarders = new Set(awarding.map(({ node }) => node))
   const opened = new Map<string, number>()
