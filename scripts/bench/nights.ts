@@ -24,7 +24,6 @@ function countOutcomes(options: NightOptions): Record<string, number> {
 }
 
 for (const areFriends of [true, false]) {
-  const options = { hash, areFriends, outlastsSilence: true, hourMs: Number(values['hour-ms']) }
-  const counts = countOutcomes(options)
+  const counts = countOutcomes({ hash, areFriends, hourMs: Number(values['hour-ms']) })
   process.stdout.write(`${areFriends ? 'friends' : 'strangers'}: ${JSON.stringify(counts)}\n`)
 }
