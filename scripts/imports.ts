@@ -32,7 +32,7 @@ const RULES: Rule[] = [
   // This code is bundled into the dashboard, so nodes do not need its packages at run time.
   { folder: 'node/app/browser', may: ['node', 'protocol', 'npm:*'], isPacked: true },
   { folder: 'node', may: ['node', 'protocol', 'proto', 'npm:*', 'node:*'] },
-  { folder: 'testnet/sim', may: ['testnet/sim', 'protocol', 'proto', 'npm:uint8arrays', 'node:*'] },
+  { folder: 'testnet/sim', may: ['testnet/sim', 'protocol', 'proto', 'npm:csv-parse', 'npm:uint8arrays', 'node:*'] },
   { folder: 'testnet', may: ['testnet', 'node', 'protocol', 'proto', 'npm:*', 'node:*'] },
   { folder: 'scripts', may: ['scripts', 'testnet', 'node', 'protocol', 'proto', 'npm:*', 'node:*'] }
 ]
