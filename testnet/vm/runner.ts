@@ -50,8 +50,7 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
           if (isBroken && !fromRelease) throw new Error('the guest did not come up; see above')
           logs = join(run.logs, `${suite}-${name}`)
           site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs, run.isConfined)
-          // The old release has no `confine` setting.
-          await site.installService(run.isConfined && !fromRelease)
+          await site.installService(run.isConfined, fromRelease)
           isUp = true
           start = performance.now()
         }

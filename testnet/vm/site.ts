@@ -53,18 +53,25 @@ export class Site {
     await this.#resources.disposeAsync()
   }
 
-  async installService(shouldConfine: boolean): Promise<void> {
+  /** @param isOutdated the guest runs the last release, and so gets no job */
+  async installService(shouldConfine: boolean, isOutdated = false): Promise<void> {
     printProgress('  sudo swarm service install')
     await this.guest.run(`printf %s ${shellWord(PIP_CONF)} > /etc/pip.conf`)
     const { peer } = await this.host.status()
     const flags = [
       ...[...NODE_FLAGS, '--name', 'guest', ...ON_GUEST_FLAGS, '--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`],
-      ...['--allow', peer, '--egress', 'internet', '--memory-mib', MEMORY_MIB, '--deadline', '10s']
+      ...['--allow', peer, '--egress', 'internet', '--memory', `${MEMORY_MIB}MiB`, '--deadline', '10s']
     ]
     if (shouldConfine) await this.guest.asOwner('sudo swarm config set confine true')
     await this.guest.asOwner(`sudo swarm service install ${flags.join(' ')}`)
-    await this.waitUntilOffering()
+    await (isOutdated ? this.#waitUntilOutdated() : this.waitUntilOffering())
     if (shouldConfine) assert.equal((await this.status()).confined, true)
+  }
+
+  async #waitUntilOutdated(): Promise<void> {
+    const isNamed = async (): Promise<boolean> =>
+      /outdated: .*swarm update/.test((await this.submit({ flags: ['--dry-run'], command: ['true'] })).all)
+    await this.shell.until('the host asks for an update of the guest', isNamed, 10 * 60_000)
   }
 
   /** Waits until the guest's service is running, and the host can schedule a job with these flags on it. */

@@ -38,7 +38,7 @@ async function startPlainProvider(
   const argv = [
     ...[join(COMMANDS_FOLDER, 'swarm'), '--data-dir', join(folder, 'plain'), 'start', ...NODE_FLAGS],
     ...['--name', 'plain', '--region', 'plain', '--listen', `/ip4/${HOST}/tcp/4102`, '--mesh-ports', '51900-51909'],
-    ...['--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`, '--allow', peer, '--cpus', '1', '--memory-mib', '2000']
+    ...['--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`, '--allow', peer, '--cpus', '1', '--memory', '2000MiB']
   ]
   const plainProvider = new Daemon(lan.inside(argv), join(logs, 'plain.log'))
   await plainProvider.until(shell, 'the plain provider runs', () => /^running/m.test(plainProvider.output))

@@ -10,14 +10,13 @@ import { changePersistentState } from './restarts.ts'
 
 export const update: Scenario = {
   name: 'update',
-  shows: `a provider of ${RELEASE.version} gets jobs; after \`swarm update\` it keeps its identity, settings and bans`,
+  shows: `a provider of ${RELEASE.version} is outdated; after \`swarm update\` it gets jobs, and keeps its identity, settings and bans`,
   fromRelease: true,
   spoilsGuest: 'always',
   async run(site, file) {
     const { guest, shell } = site
     const runningVersion = async () => (await site.status()).installed?.running ?? ''
     assert.match(await runningVersion(), new RegExp(RELEASE.commit))
-    await site.expectWorking()
     const expectStateKept = await changePersistentState(site)
     await guest.shutDown('poweroff')
 
@@ -30,11 +29,7 @@ export const update: Scenario = {
     await site.waitUntilOffering()
     const source = await shell.run(['tar', '-xOf', file, 'package/dist/source.json'])
     assert.match(await runningVersion(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
-    if (site.isConfined) {
-      await guest.asOwner('sudo swarm config set confine true && sudo systemctl restart swarm')
-      await site.waitUntilOffering()
-      assert.equal((await site.status()).confined, true)
-    }
+    if (site.isConfined) assert.equal((await site.status()).confined, true)
     await expectStateKept()
     await expectTunnel(site)
   }
