@@ -1,4 +1,4 @@
-/** The code of earlier releases, from the repository's history. It uses the packages of this version. */
+/** The code of the last release, from the repository's history. It uses the packages of this version. */
 import { spawnSync } from 'node:child_process'
 import { chmod, cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,16 +8,7 @@ import { build, type Plugin } from 'esbuild'
 import { execa } from 'execa'
 import { cached } from '../../node/lease/environment/_downloads.ts'
 
-const RELEASES = {
-  '0.1.0': 'cff2485',
-  '0.2.0': 'b63b89d5',
-  '0.3.0': 'ce02738c',
-  '0.4.0': '79889712',
-  '0.5.0': 'ecfb8f60',
-  '0.6.0': '894a05f0f',
-  '0.7.0': 'd23ff9646',
-  '0.8.0': '8a892270f'
-}
+const RELEASES = { '0.8.0': '8a892270f' }
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
 export const missingCommits = Object.values(RELEASES).filter(
@@ -40,7 +31,7 @@ export const importFromCopy = () => import(${JSON.stringify(entry)})
 export async function refreshCliBundle() {}
 `
 
-const mainOf = (release: Release): string => (release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
+const MAIN = 'node/app/cli/main.ts'
 
 /** Installs a release for one test, and returns its entry point. Each release is bundled only once for each user. */
 export async function unpackRelease(
@@ -59,15 +50,15 @@ export async function unpackRelease(
   await cp(bundled, dir, { recursive: true })
   await chmod(dir, 0o755)
   await symlink(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
-  return join(dir, mainOf(release))
+  return join(dir, MAIN)
 }
 
-/** Unpacks a release, and makes its entry point load a bundle. The first releases have no bundler of their own. */
+/** Unpacks a release, and makes its entry point load a bundle. */
 async function bundleRelease(release: Release, folder: string): Promise<void> {
   const parts = ['node', 'protocol', 'proto', 'scripts', 'package.json', ':!*.test.ts']
   const archive = ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts]
   await execa('git', archive, { buffer: { stdout: false } }).pipe('tar', ['-x', '-C', folder])
-  const main = join(folder, mainOf(release))
+  const main = join(folder, MAIN)
   const outdir = join(folder, 'bundle')
   await writeFile(join(dirname(main), 'own-copy.ts'), runInPlace('./entry.ts'))
   await build({
@@ -82,9 +73,7 @@ async function bundleRelease(release: Release, folder: string): Promise<void> {
     minifyWhitespace: true,
     logLevel: 'error',
     banner: { js: BANNER },
-    // This version installs neither listr2 nor cli-table3. No test runs an old `swarm doctor`, or reads the tables.
-    external: [...UNBUNDLED_PACKAGES, 'listr2'],
-    alias: { 'cli-table3': 'data:text/javascript,export default Array' },
+    external: UNBUNDLED_PACKAGES,
     plugins: [preserveImportMeta(folder, outdir)]
   })
   await writeFile(main, `import '${relative(dirname(main), join(outdir, 'main.js'))}'\n`)

@@ -73,9 +73,8 @@ export class Stage {
     prepare: (nodes: readonly NodePlan[]) => void = () => {}
   ): Promise<Stage> {
     const dir = mkdtempSync(join(tmpdir(), `swarm-stage-${process.pid}-`))
-    // Release 0.1.0 does not know this setting.
     const env: TestnetOptions['env'] = (index, role) => ({
-      ...(options.main?.(index, role) === undefined ? NO_INDEXES : {}),
+      ...NO_INDEXES,
       ...options.env?.(index, role)
     })
     const whole = { seed: 1, ...options, env, dir: join(dir, 'net'), isTemporary: true }

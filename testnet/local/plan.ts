@@ -7,7 +7,6 @@ import { type NatMix, natsOf, planHomes } from './homes-plan.ts'
 import { HOST_NAMESPACE } from './namespaces.ts'
 import { type NetworkHost, type NetworkPlan, planNetwork } from './network.ts'
 import { TestnetError } from './command.ts'
-import { otherClone } from './process.ts'
 
 /** Options for a testnet. */
 export interface TestnetOptions {
@@ -24,7 +23,7 @@ export interface TestnetOptions {
   memoryMib?: number
   /** Extra environment variables for a node, such as `SWARM_CLAIM_GPUS`. */
   env?: (index: number, role: Role) => Record<string, string>
-  /** The `swarm` entry point that a node runs, such as that of an older release. Default: this version's. */
+  /** The `swarm` entry point that a node runs, such as one with a mock of a GPU. Default: this version's. */
   main?: (index: number, role: Role) => string | undefined
   /**
    * Called with all nodes before the first one starts. It may change their `env`, and start other programs alongside
@@ -170,8 +169,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       // The bridge would carry mDNS between public nodes, unlike the real internet.
       ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...roleSettings,
-      // Older releases lack these settings.
-      ...((main ?? otherClone) === undefined && role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
+      ...(role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
       ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }

@@ -6,7 +6,7 @@ import { TestnetError } from './command.ts'
 import { HOST_NAMESPACE, namespacePath } from './namespaces.ts'
 
 /** Another clone whose code the nodes run, for `npm run bench -- --against`. */
-export const otherClone: string | undefined = process.env['TESTNET_CLONE']
+const otherClone: string | undefined = process.env['TESTNET_CLONE']
 
 /** The entry point of the `swarm` command. */
 export const cliMain: string = otherClone
