@@ -1,14 +1,15 @@
 import test from 'ava'
 import { EndCause } from '../../../protocol/messages/messages.ts'
-import { OBSTACLES, unpaidReason } from '../../../protocol/requester/payment/obstacles.ts'
+import { unpaidReason } from '../../../protocol/requester/payment/obstacles.ts'
 import { causeName, causeText } from './end-cause.ts'
 
 test('a job that this node stopped names its limit, and only one that a provider ended is unpaid', (t) => {
-  const textOf = (detail: string, peer = ''): string => causeText({ cause: 'unpaid', detail, peer })
-  t.is(textOf(OBSTACLES.maxCost), 'stopped at --max-cost')
-  t.is(textOf(OBSTACLES.limit), 'stopped at the monthly limit')
-  t.is(textOf(unpaidReason('trust', 'anna').detail), "stopped at the provider's allowance")
-  t.is(textOf(OBSTACLES.limit, 'anna'), 'unpaid')
+  const textOf = (obstacle: Parameters<typeof unpaidReason>[0], peer = ''): string =>
+    causeText({ cause: 'unpaid', ...unpaidReason(obstacle, 'anna'), peer })
+  t.is(textOf('maxCost'), 'stopped at --max-cost')
+  t.is(textOf('limit'), 'stopped at the monthly limit')
+  t.is(textOf('trust'), "stopped at the provider's allowance")
+  t.is(textOf('limit', 'anna'), 'unpaid')
 })
 
 test('causes are shown in words, also those of newer versions', (t) => {
