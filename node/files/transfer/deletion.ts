@@ -53,7 +53,6 @@ export type DeletionResponse =
   | { status: 'deleted'; statement: DeletionStatement; signed: SignedDeletion }
   /** A lease is still running, its result is not acknowledged, or the deletion is still in progress. Retry later. */
   | { status: 'not-yet'; reason: string }
-  | { status: 'unsupported' }
 
 export function signDeletion(statement: DeletionStatement, sign: Sign): SignedDeletion {
   const text = JSON.stringify(statement)
