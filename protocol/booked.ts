@@ -5,15 +5,8 @@
 import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
-import { bookIntroduction, type Ledger, unreadLedger, withImportedHistory } from './reputation/ledger.ts'
-import { bookReceipt, earnsReputation, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
-
-/** Records that the receipts from before the ledger existed were imported. `accounts` has their totals per peer. */
-export interface ReputationImported {
-  type: 'standing/read'
-  volatile: true
-  accounts: Ledger['accounts']
-}
+import { bookIntroduction, type Ledger } from './reputation/ledger.ts'
+import { bookReceipt, earnsReputation, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
 
 /**
  * `broken` lists every peer with a double-lease proof (evidence that it leased one unit twice), and when that proof
@@ -25,24 +18,17 @@ export interface DoubleLeasesRecorded {
   broken: NonNullable<Ledger['broken']>
 }
 
-type ReputationSource = ProviderRecord | RequesterRecord | ReputationImported | DoubleLeasesRecorded
+type ReputationSource = ProviderRecord | RequesterRecord | DoubleLeasesRecorded
 
-/**
- * Applies records to the ledger. `ledger` is undefined if the snapshot predates it. Until the older receipts are
- * imported, `unread` lists the receipts recorded here, so that they are not counted twice.
- */
-export function bookRecords(ledger: Ledger | undefined, records: readonly ReputationSource[]): Ledger {
-  let next = ledger ?? unreadLedger()
+/** Applies records to the ledger. */
+export function bookRecords(ledger: Ledger, records: readonly ReputationSource[]): Ledger {
+  let next = ledger
   for (const record of records) {
-    if (record.type === 'standing/read') next = withImportedHistory(next, record.accounts)
     if (record.type === 'standing/broken') next = { ...next, broken: record.broken }
     if (record.type === 'provider/introduced')
       next = bookIntroduction(next, record.booked.by, record.booked, record.wall)
     const receipt = receiptIn(record)
-    if (receipt === undefined) continue
-    next = bookReceipt(next, receipt)
-    const id = receiptId(receiptOf(receipt.signature))
-    if (next.unread !== undefined) next = { ...next, unread: [...next.unread, id] }
+    if (receipt !== undefined) next = bookReceipt(next, receipt)
   }
   return next
 }

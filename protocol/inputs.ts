@@ -109,8 +109,6 @@ export type Report =
   | { type: 'pastRuns'; runs: readonly SeenRun[] }
   /** How well providers were connected in earlier jobs of this peer. */
   | { type: 'pastLinks'; links: PastLinks }
-  /** Per-peer totals of the receipts that predate the reputation ledger. Importing them completes the ledger. */
-  | { type: 'pastReputation'; accounts: Ledger['accounts'] }
   /** Every peer with a double-lease proof (evidence that it leased one unit twice), and when that proof expires. */
   | { type: 'brokenPromises'; broken: NonNullable<Ledger['broken']> }
   /** Requesters' signed measurements of this provider's speed, loaded at startup. */

@@ -239,5 +239,3 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
   retentionMs: [0, MAX_RETENTION_MS]
 })
-/** Older leads recognize a program that exceeded the log size limit by this text. */
-export const LOG_LIMIT_TEXT = 'grew beyond'

@@ -2,7 +2,7 @@
  * Combines the requester and provider state machines into one peer, and routes each input to either or both. All
  * records of a transition are journaled in order as one batch.
  */
-import { bookRecords, type DoubleLeasesRecorded, type ReputationImported } from './booked.ts'
+import { bookRecords, type DoubleLeasesRecorded } from './booked.ts'
 import { apply as applyProvider } from './provider/apply.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider/provider.ts'
 import type { Effect } from './effects.ts'
@@ -16,8 +16,7 @@ import type { RequesterOptions } from './requester/options.ts'
 import { createRequester } from './requester/requester.ts'
 import { initialRequester, type RequesterState } from './requester/state.ts'
 import { initialState } from './provider/state.ts'
-import { emptyLedger, isComplete, type Ledger, unreadLedger } from './reputation/ledger.ts'
-import { isPaid } from './requester/payment/accounts.ts'
+import { emptyLedger, type Ledger } from './reputation/ledger.ts'
 
 export interface PeerState {
   requester: RequesterState
@@ -27,7 +26,7 @@ export interface PeerState {
 }
 
 /** The types of the requester's records begin with `requester/`. */
-export type PeerRecord = RequesterRecord | ProviderRecord | ReputationImported | DoubleLeasesRecorded
+export type PeerRecord = RequesterRecord | ProviderRecord | DoubleLeasesRecorded
 
 export type PeerStateMachineOptions = PeerOptions & RequesterOptions
 
@@ -144,14 +143,6 @@ export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
   return {
     initial: initialPeer,
     decide(previous: PeerState, input: Input, at: Moment): PeerDecision {
-      if (input.type === 'report' && input.report.type === 'pastReputation') {
-        const importRecord: ReputationImported = {
-          type: 'standing/read',
-          volatile: true,
-          accounts: input.report.accounts
-        }
-        return { records: [importRecord], effects: [], state: withReputation(previous, [importRecord]) }
-      }
       if (input.type === 'report' && input.report.type === 'brokenPromises') {
         const proofRecord: DoubleLeasesRecorded = {
           type: 'standing/broken',
@@ -199,15 +190,8 @@ export function withoutVolatile({ requester, provider, standing }: PeerState): P
   return {
     requester: { ...initialRequester(), ...durableRequester(requester) },
     provider: { ...initialState(), table: provider.table },
-    standing: isComplete(standing) ? { accounts: standing.accounts } : unreadLedger()
+    standing: { accounts: standing.accounts }
   }
-}
-
-/** Whether a record starts a paid lease. Older versions would misread its amounts as credits. */
-export function beginsPayment(record: PeerRecord): boolean {
-  if (record.type === 'provider/holdGranted') return isPaid(record.grant)
-  if (record.type === 'requester/amended') return record.added.some(isPaid)
-  return record.type === 'requester/committed' && record.gang.members.some(isPaid)
 }
 
 function durableRequester({ jobs, accounts }: RequesterState): Pick<RequesterState, 'jobs' | 'accounts'> {

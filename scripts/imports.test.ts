@@ -193,7 +193,7 @@ const g = await IMPORT('./g.ts')
   t.deepEqual(importsOf(spelled), ['./a.ts', './b.ts', './c.ts', './d.ts', './e.ts', './f.ts', './g.ts'])
 })
 
-test('only older-texts.ts parses a `detail` or an `example`', (t) => {
+test('only the migration of sentences parses a `detail` or an `example`', (t) => {
   const text = String.raw`\b(?:detail|example)(?:Text)?\b`
   const methods = 'includes|startsWith|endsWith|match|matchAll|search|indexOf|split|replace'
   const parsing = new RegExp(
@@ -203,7 +203,7 @@ test('only older-texts.ts parses a `detail` or an `example`', (t) => {
   const found = [...repository]
     .filter(([file]) => /^(node|protocol|testnet\/sim)\//.test(file) && !isTestFile(file))
     .flatMap(([file, source]) =>
-      file === 'protocol/older-texts.ts' ? [] : (source.match(parsing) ?? []).map(() => file)
+      file === 'node/jobs/migrations/protocol-texts.ts' ? [] : (source.match(parsing) ?? []).map(() => file)
     )
   const known = [
     // The status of `swarm dev`, which is no outcome.
@@ -213,5 +213,9 @@ test('only older-texts.ts parses a `detail` or an `example`', (t) => {
     'node/core/notify/notifier.ts',
     'node/jobs/job-end.ts'
   ]
-  t.deepEqual(found.toSorted(), known, 'decide by `reasonCodeOf` or `mismatchIn`, and add a `ReasonCode` if none fits')
+  t.deepEqual(
+    found.toSorted(),
+    known,
+    'decide by `reasonCode`, `diagnosis` or `mismatch`, and add a `ReasonCode` if none fits'
+  )
 })

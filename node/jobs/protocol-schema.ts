@@ -30,7 +30,7 @@ export const VersionsSchema = z.object({
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
   pythons: z.array(z.string()).optional(),
   features: z.array(z.string()).optional(),
-  ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')
+  ...all(z.boolean().optional(), 'mixedArch', 'hub', 'images')
 })
 
 export const EndCauseSchema = z.enum(EndCause)

@@ -1021,9 +1021,6 @@ export namespace swarm {
         /** Requirements forget. */
         forget?: (boolean|null);
 
-        /** Requirements relayCommit. */
-        relayCommit?: (boolean|null);
-
         /** Requirements features. */
         features: string[];
 
@@ -1169,9 +1166,6 @@ export namespace swarm {
 
             /** Requirements forget */
             forget?: (boolean|null);
-
-            /** Requirements relayCommit */
-            relayCommit?: (boolean|null);
 
             /** Requirements features */
             features?: (string[]|null);
@@ -1420,9 +1414,6 @@ export namespace swarm {
         /** Versions cuda. */
         cuda: string;
 
-        /** Versions indexes. */
-        indexes: boolean;
-
         /** Versions mixedArch. */
         mixedArch: boolean;
 
@@ -1440,12 +1431,6 @@ export namespace swarm {
 
         /** Versions pythons. */
         pythons: string[];
-
-        /** Versions forgets. */
-        forgets?: (boolean|null);
-
-        /** Versions relayCommit. */
-        relayCommit?: (boolean|null);
 
         /** Versions features. */
         features: string[];
@@ -1512,9 +1497,6 @@ export namespace swarm {
             /** Versions cuda */
             cuda?: (string|null);
 
-            /** Versions indexes */
-            indexes?: (boolean|null);
-
             /** Versions mixedArch */
             mixedArch?: (boolean|null);
 
@@ -1532,12 +1514,6 @@ export namespace swarm {
 
             /** Versions pythons */
             pythons?: (string[]|null);
-
-            /** Versions forgets */
-            forgets?: (boolean|null);
-
-            /** Versions relayCommit */
-            relayCommit?: (boolean|null);
 
             /** Versions features */
             features?: (string[]|null);
@@ -3751,9 +3727,6 @@ export namespace swarm {
         /** Terms outageMs. */
         outageMs?: (number|null);
 
-        /** Terms packsBackups. */
-        packsBackups?: (boolean|null);
-
         /**
          * Encodes the specified Terms message. Does not implicitly {@link swarm.Terms.verify|verify} messages.
          * @param message Terms message or plain object to encode
@@ -3827,9 +3800,6 @@ export namespace swarm {
 
             /** Terms outageMs */
             outageMs?: (number|null);
-
-            /** Terms packsBackups */
-            packsBackups?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -8751,9 +8721,6 @@ export namespace swarm {
         /** AdvertReply cursor. */
         cursor: string;
 
-        /** AdvertReply isSample. */
-        isSample?: (boolean|null);
-
         /**
          * Encodes the specified AdvertReply message. Does not implicitly {@link swarm.AdvertReply.verify|verify} messages.
          * @param message AdvertReply message or plain object to encode
@@ -8809,9 +8776,6 @@ export namespace swarm {
 
             /** AdvertReply cursor */
             cursor?: (string|null);
-
-            /** AdvertReply isSample */
-            isSample?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1712,7 +1712,6 @@ Requirements.prototype.hub = false;
 Requirements.prototype.family = "";
 Requirements.prototype.image = null;
 Requirements.prototype.forget = null;
-Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
 Requirements.prototype.divisible = null;
@@ -1737,12 +1736,6 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_forget", {
 get: $util.oneOfGetter($oneOfFields = ["forget"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Requirements.prototype, "_relayCommit", {
-get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1866,8 +1859,6 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.ImageNeed.encode(message.image, writer.uint32(178).fork(), _depth + 1).ldelim();
 if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 writer.uint32(184).bool(message.forget);
-if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
-writer.uint32(192).bool(message.relayCommit);
 if (message.features != null && message.features.length)
 for (let i = 0; i < message.features.length; ++i)
 writer.uint32(202).string(message.features[i]);
@@ -2133,13 +2124,6 @@ message.forget = reader.bool();
 message._forget = "forget";
 continue;
 }
-case 24: {
-if (wireType !== 0)
-break;
-message.relayCommit = reader.bool();
-message._relayCommit = "relayCommit";
-continue;
-}
 case 25: {
 if (wireType !== 2)
 break;
@@ -2380,8 +2364,6 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.ImageNeed.toObject(message.image, options, _depth + 1);
 if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 object.forget = message.forget;
-if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
-object.relayCommit = message.relayCommit;
 if (message.features && message.features.length) {
 object.features = $Array(message.features.length);
 for (let j = 0; j < message.features.length; ++j)
@@ -2717,32 +2699,17 @@ Versions.prototype.python = "";
 Versions.prototype.arch = "";
 Versions.prototype.driver = "";
 Versions.prototype.cuda = "";
-Versions.prototype.indexes = false;
 Versions.prototype.mixedArch = false;
 Versions.prototype.hub = false;
 Versions.prototype.dataFiles = "";
 Versions.prototype.images = false;
 Versions.prototype.libc = "";
 Versions.prototype.pythons = $util.emptyArray;
-Versions.prototype.forgets = null;
-Versions.prototype.relayCommit = null;
 Versions.prototype.features = $util.emptyArray;
 Versions.prototype.sandbox = null;
 Versions.prototype.lacks = null;
 
 let $oneOfFields;
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Versions.prototype, "_forgets", {
-get: $util.oneOfGetter($oneOfFields = ["forgets"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Versions.prototype, "_relayCommit", {
-get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
-set: $util.oneOfSetter($oneOfFields)
-});
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Versions.prototype, "_sandbox", {
@@ -2775,8 +2742,6 @@ if (message.driver != null && $Object.hasOwnProperty.call(message, "driver") && 
 writer.uint32(42).string(message.driver);
 if (message.cuda != null && $Object.hasOwnProperty.call(message, "cuda") && message.cuda !== "")
 writer.uint32(50).string(message.cuda);
-if (message.indexes != null && $Object.hasOwnProperty.call(message, "indexes") && message.indexes !== false)
-writer.uint32(56).bool(message.indexes);
 if (message.mixedArch != null && $Object.hasOwnProperty.call(message, "mixedArch") && message.mixedArch !== false)
 writer.uint32(64).bool(message.mixedArch);
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub") && message.hub !== false)
@@ -2790,10 +2755,6 @@ writer.uint32(98).string(message.libc);
 if (message.pythons != null && message.pythons.length)
 for (let i = 0; i < message.pythons.length; ++i)
 writer.uint32(106).string(message.pythons[i]);
-if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
-writer.uint32(112).bool(message.forgets);
-if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
-writer.uint32(120).bool(message.relayCommit);
 if (message.features != null && message.features.length)
 for (let i = 0; i < message.features.length; ++i)
 writer.uint32(130).string(message.features[i]);
@@ -2888,15 +2849,6 @@ else
 delete message.cuda;
 continue;
 }
-case 7: {
-if (wireType !== 0)
-break;
-if (value = reader.bool())
-message.indexes = value;
-else
-delete message.indexes;
-continue;
-}
 case 8: {
 if (wireType !== 0)
 break;
@@ -2948,20 +2900,6 @@ break;
 if (!(message.pythons && message.pythons.length))
 message.pythons = [];
 message.pythons.push(reader.stringVerify());
-continue;
-}
-case 14: {
-if (wireType !== 0)
-break;
-message.forgets = reader.bool();
-message._forgets = "forgets";
-continue;
-}
-case 15: {
-if (wireType !== 0)
-break;
-message.relayCommit = reader.bool();
-message._relayCommit = "relayCommit";
 continue;
 }
 case 16: {
@@ -3022,7 +2960,6 @@ object.python = "";
 object.arch = "";
 object.driver = "";
 object.cuda = "";
-object.indexes = false;
 object.mixedArch = false;
 object.hub = false;
 object.dataFiles = "";
@@ -3041,8 +2978,6 @@ if (message.driver != null && $Object.hasOwnProperty.call(message, "driver"))
 object.driver = message.driver;
 if (message.cuda != null && $Object.hasOwnProperty.call(message, "cuda"))
 object.cuda = message.cuda;
-if (message.indexes != null && $Object.hasOwnProperty.call(message, "indexes"))
-object.indexes = message.indexes;
 if (message.mixedArch != null && $Object.hasOwnProperty.call(message, "mixedArch"))
 object.mixedArch = message.mixedArch;
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub"))
@@ -3058,10 +2993,6 @@ object.pythons = $Array(message.pythons.length);
 for (let j = 0; j < message.pythons.length; ++j)
 object.pythons[j] = message.pythons[j];
 }
-if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
-object.forgets = message.forgets;
-if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
-object.relayCommit = message.relayCommit;
 if (message.features && message.features.length) {
 object.features = $Array(message.features.length);
 for (let j = 0; j < message.features.length; ++j)
@@ -7410,7 +7341,6 @@ Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.advanceMs = null;
 Terms.prototype.unattended = null;
 Terms.prototype.outageMs = null;
-Terms.prototype.packsBackups = null;
 
 let $oneOfFields;
 
@@ -7429,12 +7359,6 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_outageMs", {
 get: $util.oneOfGetter($oneOfFields = ["outageMs"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Terms.prototype, "_packsBackups", {
-get: $util.oneOfGetter($oneOfFields = ["packsBackups"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -7465,8 +7389,6 @@ if (message.resultBytes != null && $Object.hasOwnProperty.call(message, "resultB
 writer.uint32(72).uint64(message.resultBytes);
 if (message.outageMs != null && $Object.hasOwnProperty.call(message, "outageMs"))
 writer.uint32(80).uint64(message.outageMs);
-if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
-writer.uint32(88).bool(message.packsBackups);
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 writer.uint32(1080).bool(message.unattended);
 if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
@@ -7604,13 +7526,6 @@ if (wireType !== 0)
 break;
 message.outageMs = reader.uint64();
 message._outageMs = "outageMs";
-continue;
-}
-case 11: {
-if (wireType !== 0)
-break;
-message.packsBackups = reader.bool();
-message._packsBackups = "packsBackups";
 continue;
 }
 }
@@ -7755,8 +7670,6 @@ else if (typeof message.outageMs === "number")
 object.outageMs = options.longs === $String ? $String(message.outageMs) : message.outageMs;
 else
 object.outageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.outageMs) : options.longs === $Number ? new $util.LongBits(message.outageMs.low >>> 0, message.outageMs.high >>> 0).toNumber(true) : message.outageMs;
-if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
-object.packsBackups = message.packsBackups;
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
 object.unattended = message.unattended;
 if (message.advanceMs != null && $Object.hasOwnProperty.call(message, "advanceMs"))
@@ -16955,15 +16868,6 @@ AdvertReply.prototype.adverts = $util.emptyArray;
 AdvertReply.prototype.seen = 0;
 AdvertReply.prototype.matched = 0;
 AdvertReply.prototype.cursor = "";
-AdvertReply.prototype.isSample = null;
-
-let $oneOfFields;
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(AdvertReply.prototype, "_isSample", {
-get: $util.oneOfGetter($oneOfFields = ["isSample"]),
-set: $util.oneOfSetter($oneOfFields)
-});
 
 AdvertReply.encode = function (message, writer, _depth) {
 if (!writer)
@@ -16987,8 +16891,6 @@ if (message.matched != null && $Object.hasOwnProperty.call(message, "matched") &
 writer.uint32(40).uint32(message.matched);
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor") && message.cursor !== "")
 writer.uint32(50).string(message.cursor);
-if (message.isSample != null && $Object.hasOwnProperty.call(message, "isSample"))
-writer.uint32(1360).bool(message.isSample);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -17073,13 +16975,6 @@ else
 delete message.cursor;
 continue;
 }
-case 170: {
-if (wireType !== 0)
-break;
-message.isSample = reader.bool();
-message._isSample = "isSample";
-continue;
-}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -17136,8 +17031,6 @@ if (message.matched != null && $Object.hasOwnProperty.call(message, "matched"))
 object.matched = message.matched;
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor"))
 object.cursor = message.cursor;
-if (message.isSample != null && $Object.hasOwnProperty.call(message, "isSample"))
-object.isSample = message.isSample;
 return object;
 };
 

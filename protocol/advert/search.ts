@@ -67,11 +67,6 @@ export class AdvertSearch<Peer> {
     return { limit: Math.min(limit, MAX_PAGE_SIZE), sample: { allUpTo: this.#limit, cheapestFirst: this.#byPrice } }
   }
 
-  /** Holders up to 0.6.0 answer with the page at a random cursor. Returns whether all their pages are needed. */
-  needsAllPages(matched: number, received: number, isTopUp: boolean): boolean {
-    return received < matched && (this.#byPrice || matched <= this.#limit || (isTopUp && received < this.#limit))
-  }
-
   /** Records the counts of a holder. They cover all shards that it holds, so it counts once. */
   record(shard: number, holder: Peer, { seen, matched }: Counts): void {
     if (this.#counted.has(holder)) return

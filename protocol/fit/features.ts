@@ -33,11 +33,7 @@ export const Feature = {
   /** A model is divided by layers across the members. */
   split: 'split',
   /** The job fails if its installed packages differ from its project's. */
-  strict: 'strict',
-  // Unread, and about to go.
-  elasticRay: 'elastic-ray',
-  jointBackups: 'joint',
-  outages: 'outages'
+  strict: 'strict'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 

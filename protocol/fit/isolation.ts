@@ -6,12 +6,6 @@ import { isContainerImage } from './image.ts'
 export const GUARANTEES = ['network', 'memory', 'paths', 'user', 'files'] as const
 export type Guarantee = (typeof GUARANTEES)[number]
 
-/**
- * A job may also require that paths in its `--shell-env` variables lead into its upload. Every sandbox guarantees that,
- * but up to version 0.6.0 only the full one accepts such a job.
- */
-export const PATH_VARIABLES = 'vars'
-
 /** Values of `needs.isolation` besides a list of guarantees. */
 export const ANY_SANDBOX = 'any'
 export const FULL_SANDBOX = 'full'
@@ -22,7 +16,7 @@ export function lacks(versions: Pick<Versions, 'lacks'>, capability: Guarantee |
   return versions.lacks?.split(',').includes(capability) === true
 }
 
-export function withGuarantee<N extends IsolationNeeds>(needs: N, guarantee: Guarantee | typeof PATH_VARIABLES): N {
+export function withGuarantee<N extends IsolationNeeds>(needs: N, guarantee: Guarantee): N {
   const { isolation = ANY_SANDBOX } = needs
   if (isolation === FULL_SANDBOX || isolation.split(',').includes(guarantee)) return needs
   return { ...needs, isolation: isolation === ANY_SANDBOX ? guarantee : `${isolation},${guarantee}` }
@@ -45,9 +39,7 @@ export function isolationMismatch(
   const provided: string[] = GUARANTEES.filter(
     (guarantee) => !lacks(versions, guarantee) && !(isInHostNetwork && guarantee === 'network')
   )
-  const unmet = isolation
-    .split(',')
-    .filter((guarantee) => guarantee !== PATH_VARIABLES && !provided.includes(guarantee))
+  const unmet = isolation.split(',').filter((guarantee) => !provided.includes(guarantee))
   return unmet.length === 0
     ? undefined
     : mismatch(RefusalCode.isolation, 'isolation', unmet.join(' and '), `the ${sandbox} sandbox`)

@@ -1,17 +1,12 @@
 /** How long the members of a job that cannot restart wait for each other (README, section 9). */
-import type { Terms, Versions } from '../messages/messages.ts'
+import type { Terms } from '../messages/messages.ts'
 import { MAX_UNPAID_MS } from '../payment/channel.ts'
-import { Feature } from './features.ts'
 
 /** The longest outage of a link that such a job is promised to survive. */
 export const SURVIVED_OUTAGE_MS = 300_000
 
 /** The value of `Terms.outageMs`, which leaves a minute to reconnect. */
 export const OUTAGE_MS: number = SURVIVED_OUTAGE_MS + 60_000
-
-export function ridesOutOutages({ features }: Pick<Versions, 'features'>): boolean {
-  return features?.includes(Feature.outages) === true
-}
 
 /**
  * How long a member may be silent, or 0 if the usual timeouts apply.

@@ -3,7 +3,6 @@
  * lease that is paid in a currency (README, section 6.4).
  */
 import { DEFAULT_TERMS, MAX_GRACE_MS } from '../limits.ts'
-import type { Bid } from '../messages/messages.ts'
 import { MAX_UNPAID_MS } from '../payment/channel.ts'
 
 /** The time that it may take to kill a lease's processes. */
@@ -14,14 +13,6 @@ export const KILL_UNPAID_MS: number = MAX_UNPAID_MS - KILL_MS
 
 /** The grace time that always fits within that limit, even just before a renewal. It is never billed. */
 export const FREE_GRACE_MS: number = KILL_UNPAID_MS - DEFAULT_TERMS.renewEveryMs
-
-/** A bid, a grant or a row of a plan. */
-export type GraceOffer = Pick<Bid, 'payment'>
-
-/** Whether the provider charges money, and so accepts renewals during a grace period. */
-export function sellsGrace({ payment }: GraceOffer): boolean {
-  return payment !== undefined
-}
 
 /** The billed part of a grace period. */
 export function billedGraceMs(graceMs: number = 0): number {

@@ -16,8 +16,6 @@ const LABELS: Readonly<Record<string, string>> = Object.freeze({
   [RefusalCode.term]: 'time limit',
   [RefusalCode.archive]: 'upload size',
   [RefusalCode.hub]: 'model hub',
-  [RefusalCode.forget]: 'deletion',
-  [RefusalCode.only]: 'privacy',
   [RefusalCode.egress]: 'internet',
   [RefusalCode.udp]: 'connection',
   [RefusalCode.noRuntime]: 'not ready',

@@ -32,7 +32,6 @@ const versions: Versions = {
   arch: 'x64',
   driver: '580.65.06',
   cuda: '13.0',
-  indexes: true,
   mixedArch: false,
   hub: false,
   dataFiles: 'waits',

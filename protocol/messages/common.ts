@@ -188,11 +188,6 @@ export interface Requirements {
   sync?: SyncMode | undefined
   /** What providers must have, and options of the job. See `Feature`. */
   features?: string[]
-  /**
-   * Whether members must show tunnel relays `Commit.relayCommit`, a copy of the Commit message without the job's
-   * content, instead of the full one.
-   */
-  relayCommit?: boolean
   /** Identifies the program, so that the speeds of its runs can be compared. Absent or empty: not comparable. */
   family?: string
   /** Absent: the program runs in the provider's own system. */
@@ -264,14 +259,10 @@ export interface Versions {
   driver?: string
   /** The highest CUDA version that the driver supports, such as `13.0`. Absent or empty: not known. */
   cuda?: string
-  /** Whether it honors `Requirements.index`. Older providers do not. */
-  indexes?: boolean
   /** Whether, as the lead, it writes a lock file that works across CPU architectures. */
   mixedArch?: boolean
   /** Whether it fetches data sets from a model hub. */
   hub?: boolean
-  /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
-  forgets?: boolean
   /** `full`, `userns` or `process`. Absent: the full sandbox with WireGuard. */
   sandbox?: string
   /**
@@ -281,8 +272,6 @@ export interface Versions {
   lacks?: string
   /** The features that it supports. See `Feature`. */
   features?: string[]
-  /** Whether it supports `Commit.relayCommit`. Older providers do not. */
-  relayCommit?: boolean
   /** Whether it runs programs in container images. */
   images?: boolean
   /**

@@ -31,8 +31,6 @@ export interface Terms {
   unattended?: boolean
   /** How long the members wait for a silent one (`fit/outage.ts`). Absent: for seconds. */
   outageMs?: number
-  /** Lets backups pack small files, which is much faster. Providers up to 0.7.0 cannot restore those. */
-  packsBackups?: boolean
   /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
   /** How long the result of a finished job is kept for its requester. */
@@ -46,15 +44,9 @@ export interface Terms {
   advanceMs?: number
   /** How long a failed program's lease and sandbox are kept for debugging. */
   holdMs?: number
-  /**
-   * The maximum uncompressed result size that the requester accepts from each member. 0 or absent: `OLD_RESULT_BYTES`,
-   * as in older versions.
-   */
+  /** The maximum uncompressed result size that the requester accepts from each member. 0 or absent: no limit. */
   resultBytes?: number
 }
-
-/** The result size limit of requesters that send no `resultBytes`. */
-export const OLD_RESULT_BYTES: number = 512 * 1024 * 1024
 
 /**
  * An entry of the signed member list. Indices start at 1 and are never reused in a job; the overlay address is
@@ -103,7 +95,6 @@ export interface Commit extends AttemptRef {
   maxNodes?: number
   /** Set if the members' counts of GPUs may differ. Their grants add up to it. */
   totalGpus?: number
-  readsScalars?: boolean
   /**
    * Set if a model is split: the layer count per rank, and the model's dataset, of which each member fetches only its
    * part.

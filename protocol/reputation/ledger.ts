@@ -10,11 +10,6 @@ import { pow } from '../math.ts'
 
 export interface Ledger {
   accounts: Readonly<Record<PeerId, Account>>
-  /**
-   * Present while receipts that predate the ledger are still being imported. Lists the ids of the receipts booked in
-   * the meantime, so that none counts twice.
-   */
-  unread?: readonly string[]
   /** Peers with a double-lease proof against them, and until when they have no allowance (`proof.ts`). */
   broken?: Readonly<Record<PeerId, number>>
 }
@@ -67,16 +62,6 @@ export function emptyLedger(): Ledger {
   return { accounts: {} }
 }
 
-/** A ledger into which older receipts have yet to be imported. */
-export function unreadLedger(): Ledger {
-  return { accounts: {}, unread: [] }
-}
-
-/** Whether the ledger has all receipts. The snapshot of an earlier release has no ledger. */
-export function isComplete(ledger: Ledger | undefined): boolean {
-  return ledger !== undefined && ledger.unread === undefined
-}
-
 /** How much `peer` may still use here with priority. At 0 or below it is queued as a stranger. */
 export function allowanceOf(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
@@ -105,16 +90,6 @@ export function balanceOf(
     sum.introducedMs += weight * introducedMs
   }
   return sum
-}
-
-/** Imports the totals of older receipts, unless the ledger is already complete. */
-export function withImportedHistory(ledger: Ledger, past: Ledger['accounts']): Ledger {
-  if (ledger.unread === undefined) return ledger
-  const bookings = Object.entries(past).flatMap(([peer, account]) =>
-    account.map(({ tenDays, ...amounts }) => ({ peer, wallMs: tenDays * BUCKET_MS, ...amounts }))
-  )
-  const { unread: _, ...complete } = book(ledger, bookings)
-  return complete
 }
 
 /** The ledger after these bookings. The accounts are copied once for all of them. */

@@ -22,7 +22,6 @@ const RIVAL = 'rival'
 export interface NightOptions {
   hash: Hash
   areFriends: boolean
-  outlastsSilence?: boolean
   /**
    * The length of a simulated hour. A shorter one makes a run cheaper. The protocol's timeouts do not shrink with it.
    */

@@ -145,9 +145,9 @@ for (const lostPerMille of [0, 1_000]) {
   })
 }
 
-test('a job ends within seconds if its other member has lost the lead too', (t) => {
+test('a job ends within seconds if its other member has seen the lead die', (t) => {
   for (const peer of ['p0', 'p1']) {
-    const faults: FaultPlan[] = [{ type: 'crash', peer, atMs: MINUTE_MS, downMs: 10 * MINUTE_MS }]
+    const faults: FaultPlan[] = [{ type: 'crash', peer, atMs: MINUTE_MS, downMs: 10 * MINUTE_MS, isNoticed: true }]
     t.true(timeOf(run(t, { nodes: 2, leavesAtMs: 20 * MINUTE_MS, faults }).first('job:ended')) < 1.5 * MINUTE_MS)
   }
 })

@@ -460,12 +460,9 @@ export interface Versions {
   lacks?: string | undefined
   pythons?: Array<string> | undefined
   features?: Array<string> | undefined
-  indexes?: boolean | undefined
   mixedArch?: boolean | undefined
   hub?: boolean | undefined
   images?: boolean | undefined
-  forgets?: boolean | undefined
-  relayCommit?: boolean | undefined
 }
 
 /** The state of a pool. */

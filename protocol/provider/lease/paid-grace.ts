@@ -3,7 +3,7 @@
  * keep running. An advance is lease time that the requester agreed up front to pay for, without renewals.
  */
 import { ASK_EVERY_MS, MAX_GRACE_MS } from '../../limits.ts'
-import { billedGraceMs, KILL_UNPAID_MS, sellsGrace } from '../../fit/paid-grace.ts'
+import { billedGraceMs, KILL_UNPAID_MS } from '../../fit/paid-grace.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { timerKey, type Transition } from '../transition.ts'
@@ -20,7 +20,7 @@ export function unpaidLeftMs(transition: Transition, row: LeaseRow): number {
 
 /** Starts a paid grace period, if the lease is paid and the job has asked for a grace period. */
 export function beginPaidGrace(transition: Transition, row: LeaseRow, graceMs: number): void {
-  if (graceMs === 0 || !row.commit?.terms.graceMs || !sellsGrace(row.grant)) return
+  if (graceMs === 0 || !row.commit?.terms.graceMs || row.grant.payment === undefined) return
   transition.updateMember(row.lease, { graceEndMono: transition.at.monoMs + graceMs })
   askGraceRenewal(transition, row)
 }

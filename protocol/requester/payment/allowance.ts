@@ -25,7 +25,7 @@ import {
 } from './accounts.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { ChannelAccount } from '../state.ts'
-import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { billedGraceMs } from '../../fit/paid-grace.ts'
 import { JobState } from '../job-states.ts'
 import { advanceFor, remainingCostMicro, type Priced } from './max-cost.ts'
 
@@ -191,7 +191,7 @@ function advanceShortfall(
 
 function microToStart(job: Job, bids: readonly Priced[]): number {
   const graceMs = billedGraceMs(job.spec.times?.graceMs)
-  return bids.reduce((sum, bid) => sum + costOfMs([bid], neededMs(job) + (sellsGrace(bid) ? graceMs : 0)), 0)
+  return bids.reduce((sum, bid) => sum + costOfMs([bid], neededMs(job) + (isPaid(bid) ? graceMs : 0)), 0)
 }
 
 /**

@@ -18,7 +18,7 @@ import {
 import { allowanceAt, idleDeposits, idleMicro, remainingLimitMicro, remainingTrustMicro } from './allowance.ts'
 import { remainingCostMicro } from './max-cost.ts'
 import { saveAccount } from './vouchers.ts'
-import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { billedGraceMs } from '../../fit/paid-grace.ts'
 
 /**
  * A channel is topped up when its balance covers less run time than this, which leaves time for a slow or failed
@@ -150,10 +150,7 @@ export function plannedPayment(
   if (chain === undefined) return planned
   const job = transition.job(bid.job)
   const reserveOf = (bids: ReadonlyArray<ReceivedBid['bid']>): number =>
-    bids.reduce(
-      (sum, each) => sum + costOfMs([each], MAX_UNPAID_MS + (sellsGrace(each) ? billedGraceMs(graceMs) : 0)),
-      0
-    )
+    bids.reduce((sum, each) => sum + costOfMs([each], MAX_UNPAID_MS + billedGraceMs(graceMs)), 0)
   const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(transition, peer, currency, chain)
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const competingBids = [bid, ...others]

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { billedGraceMs } from '../../fit/paid-grace.ts'
 import { bidOf, specOf } from '../_script.ts'
 import type { Job } from '../job.ts'
 import { CHANNEL, Payer, PRICE, STATEMENT } from './_paying.ts'
@@ -34,7 +34,6 @@ test('--max-cost counts a reserve until the receipt, and a voucher even if the r
   }
 })
 
-test('only a long grace period is billed, by paid providers', (t) => {
-  t.deepEqual([PAID, FREE].map(sellsGrace), [true, false])
+test('only a long grace period is billed', (t) => {
   t.deepEqual([undefined, 37_000, 60_000, 1e9].map(billedGraceMs), [0, 0, 23_000, 1_163_000])
 })

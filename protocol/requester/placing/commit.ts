@@ -29,9 +29,10 @@ import { survivesLosses, addsWorkers } from '../../messages/roster.ts'
 import { absenceTerms, maxSilenceField, outageTerms } from './absence.ts'
 import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
+import { isPaid } from '../payment/accounts.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
 import { openChannels, paymentOf } from '../payment/deposits.ts'
-import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
+import { billedGraceMs } from '../../fit/paid-grace.ts'
 import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
@@ -282,7 +283,7 @@ export function gangFrom(
       priceMicroPerGpuHour: grant.body.priceMicroPerGpuHour,
       ...paymentOf(transition, grant),
       ...(Boolean(commit.terms.graceMs) &&
-        sellsGrace(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
+        isPaid(grant.body) && { billedGraceMs: billedGraceMs(commit.terms.graceMs) }),
       ...(advanceMs !== undefined && replaces === undefined && takesAdvance(grant.body) && { advanceMs }),
       speed: speedOfUnits(grant.body.units, needs),
       ...introducerOf(grant, introducing)

@@ -1,7 +1,7 @@
 import test from 'ava'
-import { beginsPayment, initialPeer, withoutVolatile } from '../../peer.ts'
+import { initialPeer, withoutVolatile } from '../../peer.ts'
 import { finish, leadOf, members, others, result } from '../_messages.ts'
-import { bidOf, JOB, Script, specOf } from '../_script.ts'
+import { bidOf, JOB, specOf } from '../_script.ts'
 import { applyAllRequester } from '../apply.ts'
 import { CHANNEL, Payer, STATEMENT } from '../payment/_paying.ts'
 import { outgoingChannels, paidMicro } from '../payment/accounts.ts'
@@ -29,11 +29,6 @@ test('the accounts outlive their job, in replays and snapshots', (t) => {
     { type: 'requester/forgotten', job: JOB, attempt: 1 }
   ])
   t.is(paidMicro(withoutVolatile({ ...initialPeer(), requester }).requester, 'p1', 'USD'), 20_000)
-})
-
-test('only a paid lease marks the journal', (t) => {
-  t.true(new Payer(STATEMENT).running(['p1']).journal.some(beginsPayment))
-  t.false(new Script().running(['p1']).journal.some(beginsPayment))
 })
 
 for (const [name, payment] of Object.entries({ STATEMENT, CHANNEL }))
