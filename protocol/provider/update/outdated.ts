@@ -1,4 +1,4 @@
-/** Keeps results and receipts for a requester that cannot collect them until it has updated (README, section 2). */
+/** Keeps results and receipts for a requester that cannot collect them until it has updated (README, section 1.1). */
 import type { PeerId } from '../../messages/messages.ts'
 import type { Transition } from '../transition.ts'
 

@@ -1,4 +1,4 @@
-/** A job waits for providers that need an update (README, section 2). */
+/** A job waits for providers that need an update (README, section 1.1). */
 import type { OutdatedPeer } from '../../inputs.ts'
 import { outdatedRefusal } from '../../messages/make.ts'
 import { gangOf } from '../job.ts'
