@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../jobs/node.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { internalError } from '../command/errors.ts'
 
-/** The node's shutdown deadline (running/closing.ts), plus a margin for a busy machine. */
+/** The node's shutdown deadline (running/closing/closing.ts), plus a margin for a busy machine. */
 export const NODE_SHUTDOWN_TIMEOUT_MS = 210_000
 /** The time allowed for startup after the shutdown. A node keeps its pid across a restart. */
 const STARTUP_TIMEOUT_MS = 60_000

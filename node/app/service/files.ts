@@ -17,7 +17,7 @@ export interface ServiceOptions {
 /** The first line of every systemd unit that Swarm has written. */
 export const UNIT_HEADER = '# Written by `swarm service install`, which replaces it.'
 
-/** The maximum time that a node needs to shut down once its jobs have ended (see running/closing.ts). */
+/** The maximum time that a node needs to shut down once its jobs have ended (see running/closing/closing.ts). */
 const CLOSE_SECONDS = 210
 
 /**

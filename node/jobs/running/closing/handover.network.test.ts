@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { TestNetwork } from './_network.ts'
+import { TestNetwork } from '../_network.ts'
 
 for (const role of ['driver', 'worker'] as const) {
   test(`the provider of a ${role} that stops mid-run stays until its output and that of the others were fetched`, async (t) => {

@@ -1,11 +1,11 @@
 /** Keeps a stopping node up until others have fetched the results and checkpoints that exist nowhere else. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
-import { mayResume } from '../../../protocol/provider/lease/ending.ts'
-import type { Gang, LeaseRow } from '../../../protocol/provider/state.ts'
-import { LeasePhase } from '../../../protocol/provider/lease-phases.ts'
-import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
-import type { NodeParts } from './parts.ts'
+import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { mayResume } from '../../../../protocol/provider/lease/ending.ts'
+import type { Gang, LeaseRow } from '../../../../protocol/provider/state.ts'
+import { LeasePhase } from '../../../../protocol/provider/lease-phases.ts'
+import { GangPhase } from '../../../../protocol/provider/gang-phases.ts'
+import type { NodeParts } from '../parts.ts'
 
 /**
  * The handover ends after this long without traffic. Other members first pack their output, which can take a busy

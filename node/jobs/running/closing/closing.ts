@@ -1,10 +1,10 @@
 /**
  * Graceful shutdown: ends leases, hands over results, flushes messages and closes all parts. Each step has a timeout.
  */
-import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { handover, type HandoverParts } from './handover.ts'
-import type { NodeParts } from './parts.ts'
-import { within } from '../../core/waiting.ts'
+import type { NodeParts } from '../parts.ts'
+import { within } from '../../../core/waiting.ts'
 
 /** How long a stopping node waits for its leases to end, on top of the programs' grace period. */
 const END_LEASES_MS = 15_000

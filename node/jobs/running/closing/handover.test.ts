@@ -1,5 +1,5 @@
 import test from 'ava'
-import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
+import { GangPhase } from '../../../../protocol/provider/gang-phases.ts'
 import { handover, type HandoverParts } from './handover.ts'
 
 const STEP_MS = 5_000
