@@ -76,6 +76,8 @@ import { openMonthlyLimit } from './limit/monthly-limit.ts'
 export interface CreateNodeOptions {
   config: Config
   version: string
+  /** Reports why the start takes long. */
+  onSlowStart?: (notice: string) => void
   /** Which third-party hosts the node may contact on its own. Default: none. */
   outside?: Outside
   /** If this node is a deputy, the peer ID of its host. */
@@ -97,7 +99,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     emit: (event) => interpreter.emit(event)
   }
   const { stateOf, report, emit } = link
-  const foundation = { ...(await openFoundation(inputConfig, overrides, cleanup)), outside }
+  const foundation = { ...(await openFoundation(inputConfig, overrides, cleanup, options.onSlowStart)), outside }
   const wallet = await openWallet(foundation, link, cleanup)
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(

@@ -55,7 +55,13 @@ export async function runDaemon(
   const { openOutside } = await import('../../network/p2p/outside.ts')
   const node = await recordStartOutcome(
     config.dataDir,
-    createNode({ config, version: swarmVersion(), outside: openOutside(config), deputyHost })
+    createNode({
+      config,
+      version: swarmVersion(),
+      outside: openOutside(config),
+      deputyHost,
+      onSlowStart: (notice) => err.line(notice)
+    })
   )
   if (onCreated !== undefined) await closeOnFailure(node, onCreated(node))
   const stopController = new AbortController()
