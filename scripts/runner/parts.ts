@@ -1,7 +1,4 @@
-/**
- * Divides the tests into the gate, which CI runs for every change, and named parts.
- * scripts/ci/README.md has their times.
- */
+/** Divides the tests into the gate, which CI runs for every change, and named parts. */
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { suiteOf, systemFiles } from './suite.ts'
 

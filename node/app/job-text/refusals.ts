@@ -27,12 +27,9 @@ const MISSING_FEATURES: Readonly<Record<string, string>> = {
 
 const NO_FIELDS: MismatchFields = { field: '', asked: '', have: '' }
 
-/**
- * What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID. Only stored jobs have the
- * codes that are left out.
- */
+/** What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID. */
 const EXPLANATIONS: Record<
-  Exclude<RefusalCode, 'forget' | 'only'>,
+  RefusalCode,
   (requesterPeer: string, fields: MismatchFields, refusal: PriceRefusal) => string
 > = {
   [RefusalCode.notAllowed]: (requesterPeer, { field }) =>

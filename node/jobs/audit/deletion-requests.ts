@@ -178,7 +178,7 @@ export class DeletionRequests {
       { job, digests: [...new Set(digests.concat(storedResultDigest ?? []))] },
       signal
     )
-    if (response.status !== 'deleted') return 'reason' in response ? response.reason : ''
+    if (response.status === 'not-yet') return response.reason
     const { remaining } = response.statement
     const isInUse = remaining.some(({ reason }) => reason === 'in-use')
     const confirmedAt = isInUse ? undefined : clock.wallMs()

@@ -244,10 +244,7 @@ test('a job that could share a busy machine is told to state its memory', (t) =>
 })
 
 test('every kind of refusal says what to do', (t) => {
-  const onlyStored: string[] = ['forget', 'only']
-  const refusals = Object.values(RefusalCode)
-    .filter((code) => !onlyStored.includes(code))
-    .map((code) => ({ code, count: 1, example: '' }))
+  const refusals = Object.values(RefusalCode).map((code) => ({ code, count: 1, example: '' }))
   const lines = refusalLines({ refusals }, 'me')
   t.is(lines.length, refusals.length)
   t.true(lines.every((line) => line.length > 20))
