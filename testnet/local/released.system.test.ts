@@ -23,7 +23,7 @@ const GATE_SECONDS = String(1_000_000 + process.pid)
 class ReleasedLab extends DeputyLab {
   readonly #commands = mkdtempSync(join(tmpdir(), 'swarm-commands-'))
 
-  static async up(t: ExecutionContext): Promise<ReleasedLab> {
+  static async up(t: ExecutionContext, usesDeputy = true): Promise<ReleasedLab> {
     const lab = new ReleasedLab()
     const released = [process.execPath, await unpackRelease(t, '0.8.0')]
     t.teardown(async () => {
@@ -33,7 +33,10 @@ class ReleasedLab extends DeputyLab {
     const script = (name: string): string => join(lab.#commands, name)
     writeFileSync(script('swarm'), `#!/bin/sh\nexec sh ${shellWord(lab.#commands)}/"$MACHINE" "$@"\n`, { mode: 0o755 })
     for (const name of ['laptop', 'host', 'gpu']) lab.#install(name, released)
-    await lab.up({ env: (name) => ({ MACHINE: name, PATH: `${lab.#commands}:${process.env['PATH'] ?? ''}` }) })
+    await lab.up({
+      usesDeputy,
+      env: (name) => ({ MACHINE: name, PATH: `${lab.#commands}:${process.env['PATH'] ?? ''}` })
+    })
     await lab.laptop.write({ 'notes.txt': '' })
     return lab
   }
@@ -50,7 +53,7 @@ class ReleasedLab extends DeputyLab {
   }
 
   async job(name: string): Promise<JobView> {
-    return JSON.parse(await this.laptop.ok('job', 'show', name, '--json')) as JobView
+    return (JSON.parse(await this.laptop.ok('job', 'show', name, '--json')) as { view: JobView }).view
   }
 
   async shows(machine: TestMachine, args: string[], pattern: RegExp): Promise<void> {
@@ -60,7 +63,7 @@ class ReleasedLab extends DeputyLab {
       text = stdout + stderr
       return pattern.test(text)
     }
-    await this.until(`${pattern.source} in swarm ${args.join(' ')}`, fits).catch((cause: unknown) => {
+    await this.until(`${pattern.source} in swarm ${args.join(' ')}`, fits, 90_000).catch((cause: unknown) => {
       throw new Error(text, { cause })
     })
   }
@@ -122,13 +125,9 @@ it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, a
   await gpu.ok('provider', 'resume')
 
   await laptop.start()
-  await lab.shows(
-    laptop,
-    ['job', 'show', 'queued'],
-    /needs Swarm .*, has 0\.8\.0-dev on your machine, so run `swarm update`/
-  )
+  await lab.shows(laptop, ['job', 'show', 'queued', '--json'], /0\.8\.0-dev on your machine, so run `swarm update`/)
   t.not((await lab.job('queued')).phase, 'ended')
-  await lab.shows(laptop, ['job', 'result', 'on-deputy'], /keeps your results: run `swarm update`/)
+  await lab.shows(laptop, ['job', 'result', 'on-deputy'], /keeps your results until you run `swarm update`/)
 
   await lab.update(laptop)
   await checkResults(t, lab)
@@ -146,7 +145,7 @@ it(`${TITLE} work waits for providers that are updated last, and is then whole`,
   for (const name of ['queued', 'on-provider'])
     await lab.shows(laptop, ['job', 'show', name], /waiting for `swarm update`.*0\.8\.0-dev on gpu/)
   await lab.shows(laptop, ['machines'], /gpu .*outdated: needs swarm update/)
-  await lab.shows(laptop, ['job', 'result', 'on-deputy'], /host runs Swarm 0\.8\.0-dev.*`swarm update`/)
+  await lab.shows(laptop, ['job', 'result', 'on-deputy'], /runs Swarm 0\.8\.0-dev.*`swarm update`/)
   const { code, stderr } = await laptop.swarm('run', '--wait=0s', ...SMALL_JOB, '--', 'true')
   t.not(code, 0)
   t.regex(stderr, /outdated: .*`swarm update`.*0\.8\.0-dev on gpu/)
@@ -163,7 +162,7 @@ for (const order of [
   it(`${TITLE} a payment channel goes on if ${order[0]} is updated first`, async (t) => {
     const anvil = await startAnvil()
     t.teardown(anvil.close)
-    const lab = await ReleasedLab.up(t)
+    const lab = await ReleasedLab.up(t, false)
     const { laptop } = lab
     const gpu = lab.machine('gpu')
     const payout = checksummed(addressOf(newKey()))

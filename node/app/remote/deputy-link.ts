@@ -6,7 +6,6 @@ import { upgrade } from '../http/attach-client.ts'
 import { DEPUTY_SESSION_PATH } from '../schema/attach.ts'
 import { HostLink } from './host-link.ts'
 import { GREETING, type Greeting } from './wire.ts'
-import { isOutdatedVersion, OLDEST_RELEASE } from '../../core/release.ts'
 
 /** The deputy's node is running by then, but may still look for providers. */
 const GREETING_TIMEOUT_MS = 60_000
@@ -21,24 +20,18 @@ export async function openDeputyLink(socket: string, hostName: string): Promise<
   const { socket: connection } = await upgrade(socket, DEPUTY_SESSION_PATH)
   connection.on('error', () => {})
   const deadline = setTimeout(() => connection.destroy(), GREETING_TIMEOUT_MS)
-  const { version, root } = await readGreeting(connection)
-    .catch((cause: unknown) => {
-      connection.destroy()
-      throw new DeputyError(DeputyErrorCode.unreachable, `your deputy on ${host} does not respond`, { cause })
-    })
-    .finally(() => clearTimeout(deadline))
-  if (isOutdatedVersion(version)) {
+  try {
+    const { version, root } = await readGreeting(connection)
+    // A sandbox's hostname says nothing about the machine.
+    const link = new HostLink(host, { version, root }, connection, () => connection.destroy())
+    link.isDeputy = true
+    return link
+  } catch (cause) {
     connection.destroy()
-    const problem = `${host} runs Swarm ${plain(version)}, and this command needs ${OLDEST_RELEASE}`
-    throw new DeputyError(
-      DeputyErrorCode.refused,
-      `${problem}; your deputy's work and results wait there until its owner has run \`swarm update\``
-    )
+    throw new DeputyError(DeputyErrorCode.unreachable, `your deputy on ${host} does not respond`, { cause })
+  } finally {
+    clearTimeout(deadline)
   }
-  // A sandbox's hostname says nothing about the machine.
-  const link = new HostLink(host, { version, root }, connection, () => connection.destroy())
-  link.isDeputy = true
-  return link
 }
 
 async function readGreeting(connection: Duplex): Promise<Greeting> {

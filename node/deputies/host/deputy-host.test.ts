@@ -259,7 +259,10 @@ test('a deputy keeps its results while its user is outdated, and for 14 days aft
   await bench.use()
   await bench.pass(10 * MINUTE_MS)
   bench.outdated.set('anna', '0.8.0')
-  t.regex((await bench.ask('session')).response.refusal?.message ?? '', /keeps your results: run `swarm update`/)
+  t.regex(
+    (await bench.ask('session')).response.refusal?.message ?? '',
+    /keeps your results until you run `swarm update`/
+  )
   await bench.pass(30 * DAY_MS)
   bench.outdated.clear()
   await bench.pass(13 * DAY_MS)

@@ -159,22 +159,22 @@ export class DeputyHost {
       await settleWithin(REMOVAL_RESPONSE_MS, this.#remove(user))
       return {}
     }
-    if (request.type === 'session' && this.#isOutdated(user))
-      return refusal(
-        'failed',
-        `needs Swarm ${OLDEST_RELEASE} on your machine, and keeps your results: run \`swarm update\``
-      )
     const problem = await this.#sandboxProblem()
     if (request.type === 'use') await this.#removals.get(user)
     const role = roleOf(this.#options.node, user)
     const known = this.#deputies.get(user)
     const isKept = known !== undefined && known.record.isRemoved !== true
     // A deputy that cannot run now must obey her latest bans when it continues.
-    const isHeld = isKept && (typeof role !== 'string' || problem !== undefined)
+    const isHeld = isKept && (typeof role !== 'string' || problem !== undefined || this.#isOutdated(user))
     if (isHeld && 'mandate' in request && known.record.network === this.#config.network)
       known.amend({ mandate: request.mandate })
     // To the user, `not-allowed` means that her deputy is gone.
     if (typeof role !== 'string') return { refusal: isKept ? { ...role, code: 'off' } : role }
+    if (this.#isOutdated(user))
+      return refusal(
+        'failed',
+        `needs Swarm ${OLDEST_RELEASE} on your machine, and keeps your results until you run \`swarm update\``
+      )
     if (problem !== undefined) return refusal('no-sandbox', `cannot isolate a deputy: ${problem}`)
     if (known !== undefined && known.record.network !== this.#config.network)
       return refusal('failed', 'has a deputy of yours from another network; its owner can remove that')

@@ -44,6 +44,7 @@ function setUp(t: ExecutionContext) {
   const node = {
     machines: { list: async () => machines },
     peerServices: { open },
+    facilities: { p2p: { outdated: new Map() } },
     mandates: {
       issue: () => ({ key: 'key' }),
       revoke: async () => void world.log.push('revoke'),

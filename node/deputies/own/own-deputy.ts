@@ -15,6 +15,7 @@ import { askOffer, findHost, findOffers } from './hosts.ts'
 import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
 import type { DeputyView, Host, HostOffer } from './schema.ts'
 import { expiryWarnings, lossWarning, lostWork } from './warnings.ts'
+import { OLDEST_RELEASE } from '../../core/release.ts'
 
 const SYNC_INTERVAL_MS = 5 * MINUTE_MS
 /** A new ban should reach the deputy soon after its host is back. */
@@ -194,7 +195,10 @@ export class OwnDeputy {
   async #ask(host: Host, request: HostRequest): Promise<HostReply> {
     const timeoutMs = request.type === 'session' ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS
     try {
-      return await askHost(this.#node.peerServices, host.peer, request, { timeoutMs, signal: this.#closing.signal })
+      const limits = { timeoutMs, signal: this.#closing.signal }
+      const reply = await askHost(this.#node.peerServices, host.peer, request, limits)
+      const version = this.#node.facilities.p2p.outdated.get(host.peer)
+      return version === undefined || request.type === 'remove' ? reply : asOutdated(reply, version)
     } catch (cause) {
       if (host.peer === this.#saved.deputy?.host.peer) this.#status = { state: 'silent', why: 'does not respond' }
       throw new DeputyError(DeputyErrorCode.unreachable, `${host.name} does not respond`, { cause })
@@ -273,6 +277,13 @@ export class OwnDeputy {
     writeState(this.#file, saved)
     this.#saved = saved
   }
+}
+
+/** An outdated host still gets the user's bans, and reports her work, but no command can use it. */
+function asOutdated({ response, session }: HostReply, version: string): HostReply {
+  session?.destroy()
+  const message = `runs Swarm ${version}, and needs \`swarm update\` to ${OLDEST_RELEASE}; your work waits there meanwhile`
+  return { response: { ...response, refusal: response.refusal ?? { code: 'failed', message } } }
 }
 
 function checkAccepted({ name }: Host, { refusal }: HostResponse): void {
