@@ -17,13 +17,23 @@ export function refusal(of: Refusal['of'], { job, attempt }: AttemptRef, reason:
   return { type: 'refusal', job, attempt, of, field: '', asked: '', have: '', retryAfterMs: 0, final: true, ...reason }
 }
 
+/** An update can take days, and nobody announces it. */
+const OUTDATED_RETRY_MS = 15_000
+
 /**
  * Refuses a request between two releases that do not work together. The closure makes a queued job wait for the update.
  * Every release must be able to read this message.
  */
 export function outdatedRefusal(of: Refusal['of'], about: AttemptRef & Pick<Refusal, 'asked' | 'have'>): Refusal {
   const { asked, have } = about
-  return refusal(of, about, { code: RefusalCode.outdated, field: 'swarm', asked, have, closure: { isPaused: true } })
+  return refusal(of, about, {
+    code: RefusalCode.outdated,
+    field: 'swarm',
+    asked,
+    have,
+    retryAfterMs: OUTDATED_RETRY_MS,
+    closure: { isPaused: true }
+  })
 }
 
 /** An outcome that does not come from the program's exit. */
