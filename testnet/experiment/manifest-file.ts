@@ -2,7 +2,6 @@
 import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import * as z from 'zod'
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { Cell } from './cells.ts'
 import type { DataFile } from './files.ts'
@@ -39,8 +38,13 @@ export function readManifest(path: string): ManifestFile {
     const checked = ScenarioSchema.safeParse(content)
     if (checked.success)
       return { index: cell, parameters, file: hasCopies ? withCopies(checked.data, originalFolder) : checked.data }
+    const fields = checked.error.issues.flatMap((issue) =>
+      issue.code === 'unrecognized_keys'
+        ? issue.keys.map((key) => [...issue.path, key].join('.'))
+        : issue.path.join('.')
+    )
     throw new UsageError(
-      `${file}: the scenario of cell ${cell} cannot be read by this version: ${z.prettifyError(checked.error).replaceAll(/\s+/g, ' ')}`,
+      `${file}: the scenario of cell ${cell} cannot be read by this version: it does not accept ${fields.join(', ')}`,
       `check out commit ${manifest.code.commit}, which made it`
     )
   })
