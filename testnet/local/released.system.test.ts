@@ -73,8 +73,8 @@ class ReleasedLab extends DeputyLab {
   }
 }
 
-function submission(name: string, script: string): string[] {
-  return ['run', '-dy', `--name=${name}`, '--wait=20m', ...SMALL_JOB, '--', 'sh', '-c', script]
+function submission(name: string, script: string, ...flags: string[]): string[] {
+  return ['run', '-dy', `--name=${name}`, '--wait=20m', ...SMALL_JOB, ...flags, '--', 'sh', '-c', script]
 }
 
 /** Leaves a result on the deputy, one on the provider, and a job in the queue of the paused provider. */
@@ -84,19 +84,20 @@ async function leaveWork(lab: ReleasedLab): Promise<void> {
   await laptop.ok('--on=@deputy', ...submission('on-deputy', 'echo deputy > answer.txt'))
   await lab.shows(laptop, ['ps', '--all'], /on-deputy.*succeeded/)
   await laptop.ok(
-    ...submission('on-provider', `sleep ${GATE_SECONDS}; echo provider > answer.txt`).toSpliced(1, 0, '--no-deputy')
+    ...submission('on-provider', `sleep ${GATE_SECONDS}; echo provider > answer.txt`, '--no-deputy', '--min-nodes=1')
   )
   const isGate = (pid: number): boolean => readText(`/proc/${pid}/cmdline`) === `sleep\0${GATE_SECONDS}\0`
   const gate = await lab.until('the program', () => allPids().find(isGate))
   await gpu.ok('provider', 'pause', '--for=1h')
-  await laptop.ok(...submission('queued', 'echo queue > answer.txt').toSpliced(1, 0, '--no-deputy'))
+  await laptop.ok(...submission('queued', 'echo queue > answer.txt', '--no-deputy'))
   await lab.until('the queue', async () => (await lab.job('queued')).waiting)
   await lab.stop(laptop)
   process.kill(gate)
   await lab.shows(gpu, ['status', '--json'], /"leases": ?\[\]/)
 }
 
-async function checkResults(t: ExecutionContext, { laptop }: ReleasedLab): Promise<void> {
+async function checkResults(t: ExecutionContext, lab: ReleasedLab): Promise<void> {
+  const { laptop } = lab
   for (const [name, answer] of [
     ['on-provider', 'provider\n'],
     ['queued', 'queue\n'],
@@ -106,6 +107,7 @@ async function checkResults(t: ExecutionContext, { laptop }: ReleasedLab): Promi
     await laptop.ok('job', 'result', name, '--output', name)
     t.is(readFileSync(join(laptop.place.project, name, 'gpu', 'answer.txt'), 'utf8'), answer)
   }
+  t.is((await lab.job('on-provider')).attempt, 1, 'the restartable job was not repeated')
 }
 
 it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, async (t) => {
@@ -127,6 +129,7 @@ it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, a
   await laptop.start()
   await lab.shows(laptop, ['job', 'show', 'queued', '--json'], /0\.8\.0-dev on your machine, so run `swarm update`/)
   t.not((await lab.job('queued')).phase, 'ended')
+  await laptop.ok('job', 'wait', 'on-provider')
   await lab.shows(laptop, ['job', 'result', 'on-deputy'], /keeps your results until you run `swarm update`/)
 
   await lab.update(laptop)

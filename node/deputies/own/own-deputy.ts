@@ -147,8 +147,9 @@ export class OwnDeputy {
       return response
     } catch (error) {
       if (this.#saved.deputy !== undefined) throw error
-      // Without a response, the host may have created the deputy.
-      if (response === undefined) this.#save({ untold: [...new Set([...this.#saved.untold, host.peer])] })
+      // A host that was silent or is outdated may have created the deputy.
+      if (response === undefined || this.#node.facilities.p2p.outdated.has(host.peer))
+        this.#save({ untold: [...new Set([...this.#saved.untold, host.peer])] })
       await mandates.revoke()
       throw error
     }

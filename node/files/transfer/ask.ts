@@ -32,9 +32,9 @@ export interface TransferResponse {
   headers: Record<string, string>
 }
 
-/** Nothing about a job passes to or from an outdated peer. A service still does, such as the report of its version. */
-export function isOfJob({ kind }: TransferRequest): boolean {
-  return kind !== 'service'
+/** An outdated peer may only use a service, such as the report of its version, and have a finished result stored. */
+export function needsCurrentPeer({ kind }: TransferRequest): boolean {
+  return kind !== 'service' && kind !== 'keep'
 }
 
 /** Sends a request and waits for the first line of its response. Rejects with `TransferError` if the node refuses. */
@@ -47,7 +47,7 @@ export async function sendTransferRequest(
   const stream = await network.openStream(to, signal)
   using _ = guardStream(stream, signal, SLOW_KINDS.includes(request.kind) ? MAX_PHASE_TIMEOUT_MS : IDLE_TIMEOUT_MS)
   try {
-    if (isOfJob(request) && network.outdated?.has(to) === true) throw new Error(`${to} needs \`swarm update\``)
+    if (needsCurrentPeer(request) && network.outdated?.has(to) === true) throw new Error(`${to} needs \`swarm update\``)
     await sendLine(stream, request)
     const reader = new StreamReader(stream)
     const response = parseTransferResponse(await reader.json())

@@ -29,7 +29,7 @@ import {
   StreamReader,
   type TransferRequest
 } from './wire.ts'
-import { isOfJob } from './ask.ts'
+import { needsCurrentPeer } from './ask.ts'
 
 /** Limits on concurrent streams, per peer and in total. */
 const MAX_PER_PEER = 16
@@ -150,7 +150,8 @@ export class TransferServer {
       .finally(() => clearTimeout(requestTimeout))
       .then(checkRequest)
     // The peer would take a refusal as final, but retries a broken stream.
-    if (isOfJob(request) && this.#options.outdated?.has(from) === true) return stream.abort(new Error('outdated peer'))
+    if (needsCurrentPeer(request) && this.#options.outdated?.has(from) === true)
+      return stream.abort(new Error('outdated peer'))
     const { job, attempt } = request
     if (!isAllowed(this.#options.access, request, from))
       throw new TransferError(TransferErrorCode.refused, `${request.kind} of ${job}/${attempt} is not for this peer`)
