@@ -1,10 +1,15 @@
-/** Looks up single values in a project's TOML files. */
+/** Parses a project's TOML files, and looks up single values. */
 import { parse } from 'smol-toml'
+
+/** TOML allows 64-bit integers, which smol-toml refuses by default. @throws TomlError */
+export function parseToml(text: string): unknown {
+  return parse(text, { integersAsBigInt: 'asNeeded' })
+}
 
 /** An invalid file is empty here. The file's real reader reports the error. */
 export function tryParseToml(text: string): unknown {
   try {
-    return parse(text)
+    return parseToml(text)
   } catch {
     return {}
   }

@@ -4,7 +4,6 @@
  */
 import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { peekText, readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
@@ -22,7 +21,7 @@ import { describeReadError } from '../project/project-files.ts'
 import { dependenciesWithSets, projectNeeds } from '../project/pyproject.ts'
 import { hasSetupDependencies } from '../project/requirement.ts'
 import { workspaceAbove } from '../project/sources.ts'
-import { hasAnyKey, tryParseToml, valueAt } from '../toml.ts'
+import { hasAnyKey, tryParseToml, valueAt, parseToml } from '../toml.ts'
 import { type Declarations, type DeclaredFile, declaredFile, unchecked } from './declarations.ts'
 
 /** Where the packages of a job come from. */

@@ -2,13 +2,13 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { searchableText } from '../../../core/disk/text-file.ts'
 import { git } from '../../../files/archive/git-repository.ts'
 import { PYLOCK } from '../packages/requirements-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { MAIN_DEPENDENCIES_ONLY } from './declared.ts'
+import { parseToml } from '../toml.ts'
 
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/

@@ -1,8 +1,8 @@
 /** Poetry's `content-hash`: a digest of the parts of `pyproject.toml` from which the lock was made. */
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { digestOfText } from '../layer-names.ts'
+import { parseToml } from '../toml.ts'
 
 const Table = z.record(z.string(), z.unknown()).default({})
 const Pyproject = z.object({

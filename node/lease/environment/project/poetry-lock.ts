@@ -1,7 +1,6 @@
 /** Reads `poetry.lock` of Poetry 1 and 2. The project's direct dependencies come from `pyproject.toml`. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
@@ -13,6 +12,7 @@ import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraint
 import { hasContentHash } from './poetry-hash.ts'
 import { defaultGroups, dependenciesWithSets, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
+import { parseToml } from '../toml.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
 const Package = z.looseObject({

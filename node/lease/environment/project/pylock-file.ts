@@ -1,7 +1,6 @@
 /** Reads `pylock.toml` (PEP 751): a project's own, or one that uv exports. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
@@ -9,6 +8,7 @@ import { FROM_GIT, FROM_URL, projectItself, localPackage, type ProjectFile, pyto
 import { chooseSets, type PackageSet, setLabel, type DependencySelection } from './extras.ts'
 import { toDeclaredPackages, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
 import { acceptsPython, evaluateMarker, type Platform, PLATFORMS, markerOf } from './platforms.ts'
+import { parseToml } from '../toml.ts'
 
 const FileLocation = z.looseObject({
   url: z.string().optional(),

@@ -1,7 +1,6 @@
 /** Reads a project's dependencies from `pyproject.toml`: the `project` table or Poetry's tables. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
@@ -14,6 +13,7 @@ import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraint
 import { parseDependencyLine, dynamicProject, hasSetupDependencies } from './requirement.ts'
 import { type PackageSource, Sources, workspaceAbove } from './sources.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
+import { parseToml } from '../toml.ts'
 
 const StringList = z.array(z.string()).default([])
 const DependencyLists = z

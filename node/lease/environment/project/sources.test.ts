@@ -215,6 +215,16 @@ test('the settings of uv count however TOML spells them, and an invalid file is 
   await t.throwsAsync(find(`[[tool.uv.index]]\nurl = ${LAB}`), { message: /pyproject\.toml: line 2 is not valid TOML/ })
 })
 
+test("a parent's invalid pyproject.toml without settings of uv, and a 64-bit integer, stop no job", async (t) => {
+  for (const files of [
+    { 'pyproject.toml': '[tool.ruff]\n[tool.ruff]' },
+    { 'job/pyproject.toml': '[tool.uv]\n[tool.mine]\nseed = 9223372036854775807' }
+  ] as Array<Record<string, string>>) {
+    const dir = projectFolder(t, { ...files, 'job/requirements.txt': 'tqdm', 'job/a.py': 'import tqdm' })
+    t.regex((await findProject(join(dir, 'job'), RUN)).packages?.text ?? '', /tqdm/)
+  }
+})
+
 test('a member of a workspace inherits its sources', async (t) => {
   const dir = projectFolder(t, {
     'pyproject.toml': '[tool.uv.workspace]\nmembers = ["apps/*"]\n[tool.uv.sources]\nlab = { path = "lab" }',

@@ -1,9 +1,9 @@
 /** Reads the sources and indexes that uv, Poetry and PDM keep in `pyproject.toml`. */
 import { existsSync, globSync } from 'node:fs'
 import { dirname, join, matchesGlob, relative } from 'node:path'
-import { parse as parseToml, TomlError } from 'smol-toml'
+import { TomlError } from 'smol-toml'
 import * as z from 'zod'
-import { readTextFile } from '../../../core/disk/text-file.ts'
+import { peekText, readTextFile } from '../../../core/disk/text-file.ts'
 import { requirementsError } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import {
@@ -20,7 +20,7 @@ import {
   TORCH
 } from './declared.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
-import { hasAnyKey } from '../toml.ts'
+import { hasAnyKey, parseToml } from '../toml.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),
@@ -264,19 +264,29 @@ export function hasSources(dir: string): boolean {
 }
 
 function hasOwnSources(dir: string): boolean {
-  return hasSettings(dir, ['tool.uv', 'tool.poetry', 'tool.pdm'])
+  return hasSettings(dir, ['uv', 'poetry', 'pdm'])
 }
 
 /** For a directory without settings, uv uses the indexes of the nearest ancestor that has settings. */
 function uvSettingsAbove(dir: string): string | undefined {
   const parent = dirname(dir)
   if (parent === dir) return undefined
-  return hasSettings(parent, ['tool.uv']) ? parent : uvSettingsAbove(parent)
+  return hasSettings(parent, ['uv']) ? parent : uvSettingsAbove(parent)
 }
 
-/** A `pyproject.toml` counts only if it has one of `tables`, since many projects have one just for linter settings. */
-function hasSettings(dir: string, tables: readonly string[]): boolean {
-  return existsSync(join(dir, 'uv.toml')) || hasAnyKey(readToml(join(dir, 'pyproject.toml')), tables)
+/** A `pyproject.toml` counts only if it has settings of one of `tools`, since many projects have one just for linter settings. */
+function hasSettings(dir: string, tools: readonly string[]): boolean {
+  if (existsSync(join(dir, 'uv.toml'))) return true
+  const file = join(dir, 'pyproject.toml')
+  // A file that names none of these tools need not be valid. It may be somebody else's, in a parent directory.
+  const text = peekText(file)
+  return (
+    tools.some((tool) => text.includes(tool)) &&
+    hasAnyKey(
+      readToml(file),
+      tools.map((tool) => `tool.${tool}`)
+    )
+  )
 }
 
 /** A missing file is empty. An invalid one is refused, since it may name a private index. @throws LayerError */

@@ -4,7 +4,6 @@
  */
 import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
@@ -32,6 +31,7 @@ import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 import { defaultGroups, dependenciesWithSets, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 import { withUvExport } from './uv-project.ts'
+import { parseToml } from '../toml.ts'
 
 const Dependency = z.looseObject({
   name: z.string(),

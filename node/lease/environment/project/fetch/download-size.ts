@@ -2,10 +2,10 @@
  * Estimates the download size of a job's packages before a provider resolves them, and finds smaller CPU builds of
  * PyTorch.
  */
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
+import { parseToml } from '../../toml.ts'
 
 /** The packages that make up most of a CUDA build of torch. */
 export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/

@@ -4,7 +4,6 @@
  */
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
-import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { CacheEntry } from '../../../../core/cache-entry.ts'
 import { withParents } from '../../../../core/disk/folder.ts'
@@ -12,6 +11,7 @@ import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { findEnvironment } from '../../environment.ts'
 import { digestOfText } from '../../layer-names.ts'
 import type { UvRun } from './local-uv.ts'
+import { parseToml } from '../../toml.ts'
 
 /** uv reads these in a project's directory, and in those above it. */
 const PROJECT_FILES = ['pyproject.toml', 'uv.toml', 'uv.lock']
