@@ -51,7 +51,7 @@ export function queuedText(job: JobView): string | undefined {
   const { phase, waiting } = job
   if (phase !== 'waiting' || waiting === undefined) return undefined
   const { queue, busy, closed, outdated } = waiting
-  if (outdated?.length === busy) return 'waiting for swarm update'
+  if (outdated !== undefined && outdated.length >= busy) return 'waiting for swarm update'
   if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`
   if (queue !== undefined) return `waiting, ${queue.jobs} in queue`
   if (closed !== undefined && closed.paused + closed.outsideHours === busy)
