@@ -21,7 +21,7 @@ function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 
       }),
       drain: async () => await drained.promise
     },
-    status: async () => ({ activeJobs: [] }),
+    status: async () => ({ activeJobs: [], paidJobs: [], waitingJobs: [] }),
     close: async () => {
       called.push('close')
       await closed.promise

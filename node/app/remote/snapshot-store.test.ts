@@ -124,7 +124,10 @@ test('a workload keeps its snapshot if the link breaks as the node accepts it', 
   stream.respond = () => {
     throw new Error('the link is broken')
   }
-  const node = createServer((_, response) => stream.destroy().once('close', () => response.end('{"name":"each"}')))
+  const node = createServer(({ url }, response) => {
+    if (url === '/v1/status') response.end('{}')
+    else stream.destroy().once('close', () => response.end('{"name":"each"}'))
+  })
   t.teardown(() => node.close().closeAllConnections())
   const socket = join(root, 'api.sock')
   await once(node.listen(socket), 'listening')

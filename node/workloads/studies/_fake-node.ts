@@ -107,7 +107,14 @@ export class FakeNode implements StudyNode {
   #begin(job: string, submission: JobSubmission): void {
     if (this.job(job).phase === 'ended') return
     if (this.isAtLimit) {
-      const refusals = [{ code: 'price' as const, count: 1, example: 'limit: asked 0.02 USD, have 0 USD' }]
+      const refusals = [
+        {
+          code: 'price' as const,
+          count: 1,
+          example: '',
+          mismatch: { field: 'limit', asked: '0.02 USD', have: '0 USD' }
+        }
+      ]
       this.#change(job, { funnel: { ...this.job(job).funnel, refusals } }, 'job:attempt-failed')
       return this.#end(job, 'no-provider')
     }

@@ -52,6 +52,8 @@ test('the ten minutes do not count while another trial runs', (t) => {
 })
 
 test('a study that finds no provider because of the monthly limit says so', (t) => {
-  const refusals = [{ code: 'price', count: 1, example: 'limit: asked 0.02 USD, have 0 USD' }]
+  const refusals = [
+    { code: 'price', count: 1, example: '', mismatch: { field: 'limit', asked: '0.02 USD', have: '0 USD' } }
+  ]
   t.regex(noProviderReason('no-provider', { funnel: { refusals } as never }), /raise it with `swarm limit`/)
 })

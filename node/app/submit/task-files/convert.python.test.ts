@@ -301,7 +301,7 @@ test('Slurm: --signal takes names and numbers, and needs a provider that sends i
   t.deepEqual(read, ['10@60', 'B:15@5', '12@0', 'B:24@60'])
   for (const text of ['', '0', '65', 'X:INT', 'INT@1m', 'INT@65536']) t.is(warningSignal(text), undefined)
   const { command } = readJobFile(printed(converted(t, '#SBATCH -o log --signal=B:USR1')), {})
-  t.deepEqual(withSlurm({}, command), { features: ['slurm-signal', 'slurm'] })
+  t.deepEqual(withSlurm({}, command), { features: ['slurm'] })
 })
 
 /** Prints 143 if the signal has spared its child. */
