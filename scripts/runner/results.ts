@@ -4,7 +4,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../root.ts'
-import { UNKNOWN_COMMIT } from './git.ts'
 import type { FileResult } from './tally.ts'
 
 export interface SavedResult extends FileResult {
@@ -23,8 +22,7 @@ export class SavedResults {
   get(file: string): SavedResult | undefined {
     const path = this.#pathOf(file)
     if (!existsSync(path)) return undefined
-    // Earlier releases saved no commit.
-    return { commit: UNKNOWN_COMMIT, ...(JSON.parse(readFileSync(path, 'utf8')) as FileResult) }
+    return JSON.parse(readFileSync(path, 'utf8')) as SavedResult
   }
 
   save(result: SavedResult): void {

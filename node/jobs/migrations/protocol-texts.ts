@@ -92,8 +92,3 @@ export function currentFunnel(funnel: Funnel): Funnel {
   }
   return { ...funnel, unfit, examples, mismatches }
 }
-
-/** Whether the end of its study stopped a trial. */
-export function endedWithStudy({ reasonCode, reason }: { reasonCode?: string; reason: string }): boolean {
-  return reasonCode === undefined ? reason.startsWith('the study ended') : reasonCode === 'study-ended'
-}

@@ -1,6 +1,5 @@
 """The program of `swarm notebook`: runs JupyterLab in the working directory until it is idle or stopped."""
 
-import contextlib
 import json
 import os
 import shutil
@@ -8,8 +7,6 @@ import signal
 import subprocess
 import sys
 import time
-
-from swarm import storage
 
 PORT = 8888
 _SETTINGS = {
@@ -19,16 +16,9 @@ _SETTINGS = {
     "docmanager-extension/plugin": {"autosaveInterval": 15},
 }
 
-# Where providers of version 0.2.0 kept the files of a notebook.
-_EARLIER = "notebook"
-
 
 def main():
     """Returns JupyterLab's exit code."""
-    # A notebook without its earlier files is better than none.
-    with contextlib.suppress(OSError):
-        if storage.exists(_EARLIER):
-            storage.download(_EARLIER, os.getcwd())
     stopped = []
     signal.signal(signal.SIGTERM, lambda *_: stopped.append(True))
     idle_s = int(os.environ.pop("SWARM_NOTEBOOK_IDLE_S", "1800"))

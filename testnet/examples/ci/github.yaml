@@ -22,7 +22,7 @@ jobs:
           curl --fail --silent --show-error --location --output "$RUNNER_TEMP/swarm.tgz" "$PACKAGE_URL"
           npm install --global "$RUNNER_TEMP/swarm.tgz"
         env:
-          PACKAGE_URL: https://example.org/swarm-0.6.0.tgz
+          PACKAGE_URL: https://example.org/swarm-VERSION.tgz
       - name: Evaluate
         run: make evaluate
         env:

@@ -9,7 +9,7 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import type { PreparedUpdate } from './prepared.ts'
 
-const FILE_HINT = 'specify the file that `npm pack` created, such as swarm-0.2.0.tgz'
+const FILE_HINT = 'specify the file that `npm pack` created, such as swarm-VERSION.tgz'
 
 /**
  * @param root the directory of the installed package
