@@ -3,7 +3,7 @@ import type { LoadedConfig } from '../../core/config/index.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
 import { DUMP_END } from '../../core/store/dump.ts'
 import { openStore } from '../../core/store/store.ts'
-import { responseJson, apiClient, responseBytes } from '../http/client.ts'
+import { responseJson, anyReleaseClient, responseBytes } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 import { BackupError } from './format.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
@@ -22,7 +22,7 @@ export interface BackupSource {
 export async function findSource(loaded: LoadedConfig): Promise<BackupSource> {
   const { dataDir, apiSocket: socket = socketPath(dataDir) } = loaded.config
   if (!(await isAlive(socket))) return { dataDir, settings: listConfig(loaded), dump: () => dumpStoppedNode(dataDir) }
-  const client = apiClient(socket)
+  const client = anyReleaseClient(socket)
   const init = { signal: AbortSignal.timeout(IDLE_TIMEOUT_MS) }
   // With --api-socket, the node's data directory can differ from the command's.
   const status = await responseJson(client.status.$get({}, { init })).catch(throwDumpFailed)
@@ -50,7 +50,7 @@ async function* dumpRunningNode(socket: string, signal: AbortSignal): AsyncGener
   using timer = setTimeout(() => idleTimeout.abort(), IDLE_TIMEOUT_MS).unref()
   const init = { signal: AbortSignal.any([signal, idleTimeout.signal]) }
   try {
-    for await (const chunk of responseBytes(apiClient(socket).store.$get({}, { init }))) {
+    for await (const chunk of responseBytes(anyReleaseClient(socket).store.$get({}, { init }))) {
       timer.refresh()
       yield chunk
     }

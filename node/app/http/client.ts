@@ -98,7 +98,7 @@ export function apiClient(
   return typedCalls(send, ['v1']) as ApiClient
 }
 
-/** For `swarm status`, `drain`, `stop` and `update`, which must also reach an outdated node. */
+/** For `swarm status`, `drain`, `stop`, `backup` and `update`, which must also reach an outdated node. */
 export function anyReleaseClient(socketPath: string, onResponse?: (response: NodeResponse) => void): ApiClient {
   return apiClient(socketPath, onResponse, grantingRequest)
 }
