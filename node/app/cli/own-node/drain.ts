@@ -25,6 +25,9 @@ export interface DrainFlags {
  */
 export type DrainOutcome = 'idle' | 'interrupted' | 'offering'
 
+/** What the node does once it is idle. */
+type AfterDrain = 'stops' | 'restarts'
+
 const POLL_MS = 250
 
 export async function drainNode(invocation: Invocation<DrainFlags>): Promise<number> {
@@ -35,7 +38,7 @@ export async function drainNode(invocation: Invocation<DrainFlags>): Promise<num
   const nodeFlags = nodeSelectionFlags(flags)
   if (result === 'offering') throw drainCanceledError()
   if (output.json) printJson(output, { drained: result === 'idle', jobs })
-  if (result === 'interrupted') return reportDrainInterrupted(output.err, nodeFlags, false)
+  if (result === 'interrupted') return reportDrainInterrupted(output.err, nodeFlags)
   output.err.line(
     `no hosted jobs are running, and none are accepted until you run: swarm provider resume${nodeFlags}   (stop the node: swarm stop${nodeFlags})`
   )
@@ -48,9 +51,9 @@ export function deadlineOf({ deadline }: DrainFlags): number | undefined {
 }
 
 /** Tells a user who pressed Ctrl+C that the node keeps draining. Returns the exit code. */
-export function reportDrainInterrupted({ line }: Sink, nodeFlags: string, willStop: boolean): number {
+export function reportDrainInterrupted({ line }: Sink, nodeFlags: string, then?: AfterDrain): number {
   line(
-    `the node accepts no new jobs${willStop ? ' and stops when the last one has finished' : ''}, even after this command exits`
+    `the node accepts no new jobs${then === undefined ? '' : ` and ${then} when the last one has finished`}, even after this command exits`
   )
   line(`stop the jobs now: swarm drain --deadline 0s${nodeFlags}`)
   line(`accept jobs again: swarm provider resume${nodeFlags}`)
@@ -75,7 +78,7 @@ export async function drain(
   using interrupt = listenForInterrupt()
   const json = { stop, restart, ...(deadlineMs === undefined ? {} : { deadlineMs }) }
   const view = await responseJson(client.drain.$post({ json }))
-  if (view.leases.length > 0) printWaiting(err, view.leases, stop)
+  if (view.leases.length > 0) printWaiting(err, view.leases, stop ? (restart ? 'restarts' : 'stops') : undefined)
   return await untilIdle(client, view, err, interrupt.signal)
 }
 
@@ -112,12 +115,10 @@ export async function untilIdle(
   }
 }
 
-function printWaiting(err: Sink, leases: readonly LeaseView[], stop: boolean): void {
+function printWaiting(err: Sink, leases: readonly LeaseView[], then: AfterDrain | undefined): void {
   printDraining(err, leases)
-  const outcomeText = stop
-    ? 'the node accepts no new jobs and stops when these have finished'
-    : 'the node accepts no new jobs'
-  err.line(`${outcomeText}. Ctrl+C stops waiting; the node keeps running`)
+  const outcomeText = then === undefined ? '' : ` and ${then} when these have finished`
+  err.line(`the node accepts no new jobs${outcomeText}. Ctrl+C stops waiting; the node keeps running`)
 }
 
 function waitingText({ leases, drainsUntilAt }: ProviderView): string {

@@ -63,7 +63,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   try {
     if (flags.whenIdle === true || deadlineMs !== undefined) {
       const { result } = await drain(client, { deadlineMs, stop: true, err: output.err })
-      if (result === 'interrupted') return reportDrainInterrupted(output.err, nodeSelectionFlags(flags), true)
+      if (result === 'interrupted') return reportDrainInterrupted(output.err, nodeSelectionFlags(flags), 'stops')
       if (result === 'offering') throw drainCanceledError()
     } else {
       const force = flags.force === true

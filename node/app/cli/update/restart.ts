@@ -71,9 +71,10 @@ export async function restartNode(
     await waitForOwnJobs(client, ownJobs, untilAt, err)
     const leftMs = ownJobs.length > 0 && deadlineMs !== undefined ? Math.max(0, untilAt - Date.now()) : deadlineMs
     const { result } = await drain(client, { deadlineMs: leftMs, stop: true, restart: true, err })
-    if (result === 'interrupted') return notRestarted(true, '', reportDrainInterrupted(err, nodeFlags, true))
+    if (result === 'interrupted') return notRestarted(true, '', reportDrainInterrupted(err, nodeFlags, 'restarts'))
     if (result === 'offering') throw drainCanceledError()
   } else await responseJson(client.shutdown.$post({ json: { force: true, restart: true } }))
+  err.line('restarting the node; other commands cannot reach it until it is back')
   const restartedStatus = await waitForRestart(client, status, backgroundLog(nodeLocation.dataDir))
   const jobCount = continuingJobs(restartedStatus, [...status.provider.leases, ...ownJobs]).length
   err.line(
