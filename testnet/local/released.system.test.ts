@@ -121,6 +121,8 @@ it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, a
   t.regex(refused.stderr, /the running node is Swarm 0\.8\.0-dev, and this command needs .*swarm update/s)
   t.like(await gpu.json('status'), { version: '0.8.0-dev', provider: { closed: { by: 'pause' } } })
   await gpu.ok('status')
+  await gpu.write({ passphrase: 'correct horse battery staple' })
+  await gpu.ok('backup', 'before.age', '--passphrase-file', 'passphrase')
   await gpu.ok('drain')
   await lab.update(gpu)
   await lab.update(host)
@@ -146,7 +148,7 @@ it(`${TITLE} work waits for providers that are updated last, and is then whole`,
   await gpu.ok('provider', 'resume')
 
   for (const name of ['queued', 'on-provider'])
-    await lab.shows(laptop, ['job', 'show', name], /waiting for `swarm update`.*0\.8\.0-dev on gpu/)
+    await lab.shows(laptop, ['job', 'show', name], /needs `swarm update`: 0\.8\.0-dev on gpu/)
   await lab.shows(laptop, ['machines'], /gpu .*outdated: needs swarm update/)
   await lab.shows(laptop, ['job', 'result', 'on-deputy'], /runs Swarm 0\.8\.0-dev.*`swarm update`/)
   const { code, stderr } = await laptop.swarm('run', '--wait=0s', ...SMALL_JOB, '--', 'true')

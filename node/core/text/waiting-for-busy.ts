@@ -45,7 +45,7 @@ export function busyText(waiting: WaitingForBusy): string {
 
 /** @param machines such as `0.8.0 on tower` */
 export function updateWaitText(machines: string): string {
-  return `waiting for \`swarm update\`, because Swarm is outdated: ${machines}`
+  return `held up by an outdated Swarm, which needs \`swarm update\`: ${machines}`
 }
 
 function providersText(waiting: WaitingForBusy): string {

@@ -105,8 +105,7 @@ export function runProtocol(
       parts.passedBy.observe(message, link.stateOf().provider.live.settings)
       return priceInquiries.take(message) || lateMessages.take(message)
     },
-    nameOf: (peer) =>
-      parts.members.all.get(peer) || (parts.people.friendWith(peer).friend ?? peer.slice(-SHOWN_ID_CHARS)),
+    nameOf: (peer) => nameOf(parts, peer),
     isDeadlineForOthers,
     isTimeless: isOfSharedAttempt,
     friends: () => parts.people.connected,
@@ -123,6 +122,11 @@ export function runProtocol(
 }
 
 export type RunningProtocol = ReturnType<typeof runProtocol>
+
+function nameOf({ members, people }: { members: MemberNames; people: PeopleNode }, peer: PeerId): string {
+  const assigned = people.friendWith(peer).friend ?? people.contacts.members?.[peer]
+  return members.all.get(peer) || (assigned ?? peer.slice(-SHOWN_ID_CHARS))
+}
 
 /**
  * Connected peers that are not banned. Those with earlier jobs in common, as recorded in the reputation ledger

@@ -55,6 +55,7 @@ export class ReplicaProgress {
       case ReplicaState.placing:
         return why || 'looking for a provider'
       case ReplicaState.waiting:
+        if (why === '' && waiting?.outdated !== undefined) return waiting.why
         if (why === '' && waiting?.closed !== undefined)
           return `${WAITING_FOR_PROVIDER_TEXT}: ${closedWaitText(waiting)}`
         return why || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`
