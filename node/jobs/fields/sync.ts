@@ -7,16 +7,14 @@ import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../protocol/messages/roster.ts'
 import { mpiLaunches } from '../../lease/mpi/command.ts'
 
-type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
+type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray'>
 
 export const SYNC_ONLY_IN_JOBS =
   'sync applies to one multi-node training job, not to maps, studies or services: remove it'
 
 export function withSync<Needs extends SyncNeeds>(needs: Needs): Needs {
   if (needs.sync === undefined) return needs
-  // No provider reads this feature, but the stored identities of finished steps contain it.
-  const features = [...new Set([...(needs.features ?? []), 'sync'])]
-  return { ...needs, perNode: true, ray: needs.ray || NO_RAY, features }
+  return { ...needs, perNode: true, ray: needs.ray || NO_RAY }
 }
 
 interface SyncJob {
