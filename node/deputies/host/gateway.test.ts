@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
+import { addOwnNetworks } from '../../machine/egress/own-networks.ts'
 import { Gateway } from './gateway.ts'
 
 interface Case {
@@ -59,6 +60,18 @@ for (const [title, options, expected] of CASES)
     inner.write('hello')
     t.is(String(await once(inner, 'data')), 'hello')
   })
+
+test.serial("the host's own networks are not public, whatever their addresses", async (t) => {
+  const opened: string[] = []
+  // Neither double touches the network.
+  const open = async (ip: string): Promise<undefined> => void opened.push(ip)
+  const p2p = { dial: async () => await Promise.reject(new Error('no node')), addrs: () => [] }
+  const gateway = new Gateway({ p2p, hosts: () => ['on'], open })
+  t.teardown(addOwnNetworks(() => ['11.1.1.0/24', '11.2.2.2', '2a00:1:2::/56']))
+  const own = ['11.1.1.7', '11.2.2.2', '[2a00:1:2:3::4]', '[::ffff:11.1.1.7]']
+  for (const host of [...own, '11.3.3.3', '[2a00:9::1]']) await gateway.serve(`${host}:443`, duplexPair()[1])
+  t.deepEqual(opened, ['11.3.3.3', '2a00:9::1'])
+})
 
 test('a malformed target is refused', async (t) => {
   const { connect } = await setUp(t, { isPeer: true })

@@ -6,7 +6,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { type Duplex, pipeline } from 'node:stream'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { hostAccess } from '../../files/web/host-policy.ts'
-import { ipKind } from '../../network/ip-kinds.ts'
+import { isPublicAddress } from '../../files/web/public-address.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 
 const MAX_TUNNELS = 256
@@ -21,7 +21,9 @@ export interface GatewayOptions {
   p2p: Pick<P2p, 'dial' | 'addrs'>
   /** The `dataHosts` setting as it applies to the deputy's user now, and the owner's hub and package indexes. */
   hosts: () => readonly string[]
+  /** For tests. */
   now?: () => number
+  open?: typeof openSocket
 }
 
 export class Gateway {
@@ -62,15 +64,16 @@ export class Gateway {
     const [, host, digits] = /^\[?([\w.:-]{1,253})\]?:(\d{1,5})$/.exec(authority) ?? []
     const url = URL.parse(`https://${authority}`)
     if (host === undefined || url === null) return 400
+    const { hosts, open = openSocket } = this.#options
     const port = Number(digits)
-    const access = hostAccess(this.#options.hosts(), url)
+    const access = hostAccess(hosts(), url)
     let status = 403
     // Connect to exactly the address that was checked, to prevent DNS rebinding.
     for (const { address: ip } of await lookup(host, { all: true })) {
       const multiaddr = `/ip${isIP(ip)}/${ip}/tcp/${port}`
-      const isWeb = access === 'listed' || (access === 'public' && port === HTTPS_PORT && ipKind(ip) === 'public')
+      const isWeb = access === 'listed' || (access === 'public' && port === HTTPS_PORT && isPublicAddress(ip))
       if (!isWeb && !(await this.#isPeer(multiaddr))) continue
-      const socket = await openSocket(ip, port)
+      const socket = await open(ip, port)
       if (socket !== undefined) return socket
       this.#verifiedAt.delete(multiaddr)
       status = 502
