@@ -42,7 +42,7 @@ export class DeputyLab {
         'network',
         'new',
         laptop.place.env['SWARM_NETWORK']!,
-        ...(network === 'managed' ? ['--managed'] : [])
+        ...(network === 'managed' ? [] : ['--shared-secret'])
       )
     await this.start(laptop)
     await this.add('host', { SWARM_OFFER: 'false' })

@@ -26,7 +26,7 @@ it(`${NEEDS} homes meet in a closed network through the text of a public member`
   }
   const [anna, ben] = net.homes as unknown as [NetworkHost, NetworkHost]
   const [hub] = net.publicNodes as unknown as [NetworkHost]
-  const { invitation } = await at(anna, 'network', 'new', 'lab')
+  const { invitation } = await at(anna, 'network', 'new', 'lab', '--shared-secret')
   t.like(await at(hub, 'join', String(invitation)), { connectedPeers: 0 }, 'nobody reaches a home from outside')
   const { invitation: reachable } = await at(hub, 'network')
   t.like(await at(anna, 'join', String(reachable)), { connectedPeers: 1 })

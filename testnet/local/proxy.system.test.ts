@@ -93,7 +93,7 @@ it(`${NEEDS} [needs tinyproxy] a provider behind a proxy joins by invitation and
     HTTPS_PROXY: `${PROXY}:3128`
   })
 
-  const network = await hub.json<{ invitation: string }>('network', 'new', 'lab')
+  const network = await hub.json<{ invitation: string }>('network', 'new', 'lab', '--shared-secret')
   await Promise.all([laptop.swarm('join', network.invitation), lab.swarm('join', network.invitation)])
   await lab.waitFor('the 407', ({ joinFailures }) => joinFailures.some(({ reason }) => reason.includes('HTTP 407')))
   await lab.swarm('stop')

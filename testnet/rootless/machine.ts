@@ -52,7 +52,7 @@ export class TestMachine {
     const { network } = await this.json<{ network: string }>('status')
     // The node cannot restart itself, since the machine does not see the clone.
     await this.ok('stop')
-    await this.ok('network', 'new', network, '--managed')
+    await this.ok('network', 'new', network)
   }
 
   /** Lets the other machine run jobs on this one. Both nodes must be running. */

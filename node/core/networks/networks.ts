@@ -147,14 +147,14 @@ export function peersFolder(dataDir: string, name: string): string {
 
 /**
  * Saves a private network's secret. An earlier network with the same name is kept as `NAME@FINGERPRINT`, in case the
- * user wants to return to it.
+ * user wants to return to it, unless it was never founded.
  * @throws NetworkError
  */
 export function saveNetworkSecret(dataDir: string, name: string, network: ClosedNetwork): SavedNetworkResult {
   const file = secretsFile(dataDir)
   const previousNetworks = readSecrets(file)
   const earlier = knownNetwork(dataDir, name)
-  const isReplaced = earlier !== undefined && !isSameNetwork(earlier, network)
+  const isReplaced = earlier !== undefined && !isUnfounded(earlier) && !isSameNetwork(earlier, network)
   const replaced = isReplaced ? `${name}@${networkFingerprintOf(earlier)}` : undefined
   const next: StoredNetworkSecrets = {
     ...previousNetworks,

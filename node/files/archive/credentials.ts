@@ -18,7 +18,7 @@ const FILES = `
   .bash_history .zsh_history .python_history .psql_history .mysql_history .claude.json
   id_rsa id_dsa id_ecdsa id_ed25519 id_ecdsa_sk id_ed25519_sk ssh_host_*_key *.ppk *.p12 *.pfx *.jks *.kdbx
   credentials.json .credentials.json application_default_credentials.json client_secret*.json service[-_]account.json
-  kaggle.json kubeconfig rclone.conf credentials.tfrc.json swarm-keeper.key wallet.key images/file-logins.json
+  kaggle.json kubeconfig rclone.conf credentials.tfrc.json swarm-keeper.key swarm-*-recovery.key wallet.key images/file-logins.json
   .docker/config.json containers/auth.json .config/gh/hosts.yml .config/hub .config/glab-cli/config.yml .config/git/credentials
   huggingface/token huggingface/stored_tokens .huggingface/token .kaggle/access_token .config/vastai/vast_api_key
   .cargo/credentials .cargo/credentials.toml .gem/credentials .m2/settings.xml pypoetry/auth.toml uv/credentials/credentials.toml

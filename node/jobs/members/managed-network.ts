@@ -96,7 +96,7 @@ export class ManagedNetwork {
     const { config, closedNetwork, identity } = this.#options
     const membership = this.#gate && membershipOf(this.#gate, identity.peer, config.network, this.#isJoining)
     if (membership === undefined || !this.#isJoining || !isUnfounded(closedNetwork)) return membership
-    const problem = `${config.network} has no admin yet; to finish creating it: swarm network new ${config.network} --managed`
+    const problem = `${config.network} has no admin yet; to finish creating it: swarm network new ${config.network}`
     return { ...membership, problem, isRefused: true }
   }
 
@@ -147,8 +147,7 @@ export class ManagedNetwork {
   gateOfMember(): MemberGate {
     const { config, closedNetwork, identity } = this.#options
     if (this.#gate?.list.roll.members.has(identity.peer) === true) return this.#gate
-    const nextStep =
-      closedNetwork === undefined ? 'create one: swarm network new NAME --managed' : 'run: swarm network upgrade'
+    const nextStep = closedNetwork === undefined ? 'create one: swarm network new NAME' : 'run: swarm network upgrade'
     const { problem = `this node is no member of ${config.network}; run the command on a member's node` } = this
       .membership ?? { problem: `${config.network} is not a managed network, so it has no member list; ${nextStep}` }
     throw new MembersError(problem)

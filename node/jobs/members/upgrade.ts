@@ -209,7 +209,7 @@ export class Upgrade {
       throw new MembersError(`${config.network} is a managed network already; see \`swarm network members\``)
     if (!this.#hasSecret)
       throw new MembersError(
-        `only a private network that this node joined by invitation can be upgraded, and ${config.network} is none; create a new one: swarm network new NAME --managed`
+        `only a private network that this node joined by invitation can be upgraded, and ${config.network} is none; create a new one: swarm network new NAME`
       )
   }
 }

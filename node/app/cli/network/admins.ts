@@ -83,7 +83,7 @@ function readKeyFile(file: string): string {
     if (error instanceof TextFileError) throw error
     throw new UsageError(
       `the recovery key cannot be read from ${plain(file)} (${(error as NodeJS.ErrnoException).code})`,
-      'name the file that `swarm network new --managed` or `swarm network upgrade` wrote'
+      'name the file that `swarm network new` or `swarm network upgrade` wrote'
     )
   }
   readRecoveryKey(text)

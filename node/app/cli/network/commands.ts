@@ -1,5 +1,5 @@
 /** Defines `swarm network` and its subcommands. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
 
 const NAME_RULE = '1 to 32 letters, digits, dots, dashes or underscores'
@@ -13,15 +13,21 @@ export function addNetworkCommands(program: Command): void {
   const description = 'show the current network, or manage a private network'
   const network = subcommandAdder(program)('network', description).runs(load, 'showNetwork')
   const add = subcommandAdder(network)
-  add('show', 'show the current network and, if it is private, its invitation').runs(load, 'showNetwork')
-  add('new', 'create and join a private network, and print its invitation')
+  add('show', 'show the current network and, if it has a shared secret, its invitation').runs(load, 'showNetwork')
+  add('new', 'create and join a private network, whose members you invite and remove')
     .runs(load, 'newNetwork')
     .argument('<name>', '1 to 32 lowercase letters, digits or dashes')
-    .option('--managed', 'give it members, whom admins invite and remove, instead of one shared secret')
-    .option('--name <NAME>', `with --managed: ${OWN_NAME_HELP}`)
-    .option(KEY_FLAG, `with --managed: ${NEW_KEY_HELP}`)
+    .option('--name <NAME>', OWN_NAME_HELP)
+    .option(KEY_FLAG, NEW_KEY_HELP)
+    .addOption(
+      new Option(
+        '--shared-secret',
+        'instead of members, give it one invitation for everybody, which never expires'
+      ).conflicts(['managed', 'name', 'key'])
+    )
+    .addOption(new Option('--managed').hideHelp())
   addMemberCommands(network)
-  add('renew', 'rotate the secret of this private network; nodes need the new invitation to stay in it').runs(
+  add('renew', 'rotate the shared secret of this network; nodes need the new invitation to stay in it').runs(
     load,
     'renewNetwork'
   )

@@ -31,6 +31,8 @@ const POLL_MS = 100
 export interface NetworkTarget {
   name: string
   closed?: ClosedNetwork | undefined
+  /** Runs after the network is saved, and before the node enters it. Returns a function that undoes it. */
+  prepare?: () => () => void
 }
 
 /**
@@ -97,7 +99,7 @@ async function switchNetwork(
   const isMember = status.membership?.role === 'member' && status.membership.id === target.closed?.id
   // It also reads an invitation to a managed network only at startup. A member leaves one unused.
   if (isInNetwork(status, node.dataDir, target) && (credential === undefined ? !needsNewAddresses : isMember)) {
-    const undo = saveNetworkChoice(node.dataDir, { name, closed: target.closed && withoutCredential }, output.err)
+    const undo = saveNetworkChoice(node.dataDir, { ...target, closed: target.closed && withoutCredential }, output.err)
     return { client, goBack: async () => undo() }
   }
   await checkCanSwitch(client, status, name, nodeSelectionFlags(flags))
@@ -133,14 +135,17 @@ export function isInNetwork(status: NodeStatus, dataDir: string, { name, closed 
 }
 
 /** Saves the network for the node's next start. Returns a function that undoes this. */
-function saveNetworkChoice(dataDir: string, { name, closed }: NetworkTarget, err: Sink): () => void {
+function saveNetworkChoice(dataDir: string, { name, closed, prepare }: NetworkTarget, err: Sink): () => void {
   const previousNetwork = readConfigFile(configFileOf(dataDir))['network'] as string | undefined
   const peers = join(dataDir, `peers-${name}`)
   const isNew = closed !== undefined && !existsSync(peers)
   const saved = closed && saveNetworkSecret(dataDir, name, closed)
+  let undoPrepare: (() => void) | undefined
   try {
+    undoPrepare = prepare?.()
     if (previousNetwork !== name) chooseNetwork(dataDir, name)
   } catch (error) {
+    undoPrepare?.()
     saved?.undo()
     throw error
   }
@@ -149,6 +154,7 @@ function saveNetworkChoice(dataDir: string, { name, closed }: NetworkTarget, err
       `this node had a different secret for ${name} and has kept it; to switch back: swarm join ${saved.replaced}`
     )
   return () => {
+    undoPrepare?.()
     saved?.undo()
     chooseNetwork(dataDir, previousNetwork)
     // A start would take this directory for the trace of a lost secret.

@@ -1,13 +1,17 @@
 /** What the founder of a managed network needs: her name as a member, and a file for the recovery key. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { MEMBER_NAME } from '../../../../protocol/network/members/records.ts'
 import { expandPath } from '../../../core/config/paths.ts'
+import { syncToDiskSync } from '../../../core/disk/sync.ts'
 import { nameKey } from '../../../core/text/only.ts'
 import { newRecoveryKey, readRecoveryKey } from '../../../jobs/members/recovery-key.ts'
 import { safeName } from '../../../jobs/people/member-names.ts'
 import { idOfRecoveryKey } from '../../../network/members/keys.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
+
+const OTHER_FILE_HINT = 'choose another file with --key FILE'
 
 export interface FounderFlags {
   name?: string
@@ -19,7 +23,8 @@ export interface RecoveryKeyFile {
   recoveryKey: string
   /** The ID of the network that this key founds. */
   id: string
-  remove: () => void
+  /** Returns a function that undoes it, for a key that has signed nothing. @throws UsageError */
+  write: () => () => void
 }
 
 /** @throws UsageError */
@@ -37,33 +42,57 @@ export function founderName({ name }: FounderFlags, env: NodeJS.ProcessEnv): str
   return memberName(name ?? (login === '' || login === 'root' ? 'admin' : login))
 }
 
-/** The default is in the home, because a job would upload a file in the working directory. @throws UsageError */
-export function writeRecoveryKey(
-  network: string,
-  { key }: FounderFlags,
-  env: NodeJS.ProcessEnv,
-  reusableId?: string
-): RecoveryKeyFile {
-  const file = expandPath(key ?? `~/swarm-${network}-recovery.key`, env)
-  const remove = (): void => rmSync(file, { force: true })
-  const existing = reusableId !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : undefined
-  if (existing !== undefined && idOfRecoveryKey(readRecoveryKey(existing)) === reusableId)
-    return { file, recoveryKey: existing, id: reusableId, remove }
+/** Makes a key, and does not write it yet. @throws UsageError if its file is taken */
+export function newKeyFile(network: string, flags: FounderFlags, env: NodeJS.ProcessEnv): RecoveryKeyFile {
+  const file = keyPath(network, flags, env)
+  if (isTaken(file)) throw new UsageError(`${plain(file)} exists already`, OTHER_FILE_HINT)
   const recoveryKey = newRecoveryKey()
-  const id = idOfRecoveryKey(readRecoveryKey(recoveryKey))
   const text = `The recovery key of the Swarm network ${network}. Whoever has it can appoint admins.\n${recoveryKey}\n`
-  try {
-    writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    throw new UsageError(
-      code === 'EEXIST'
-        ? `${plain(file)} exists already`
-        : `the recovery key cannot be written to ${plain(file)} (${code})`,
-      'choose another file with --key FILE'
-    )
+  const remove = (): void => rmSync(file, { force: true })
+  const write = (): (() => void) => {
+    try {
+      if (!isTaken(file)) remove()
+      writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
+      syncToDiskSync(dirname(file))
+      return remove
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      throw new UsageError(`the recovery key cannot be written to ${plain(file)} (${code})`, OTHER_FILE_HINT)
+    }
   }
-  return { file, recoveryKey, id, remove }
+  return { file, recoveryKey, id: idOfRecoveryKey(readRecoveryKey(recoveryKey)), write }
+}
+
+/** The key that an earlier command wrote for the network with this ID, if it is still in its file. */
+export function earlierKeyFile(
+  network: string,
+  flags: FounderFlags,
+  env: NodeJS.ProcessEnv,
+  id: string
+): RecoveryKeyFile | undefined {
+  const file = keyPath(network, flags, env)
+  try {
+    const recoveryKey = readFileSync(file, 'utf8')
+    if (idOfRecoveryKey(readRecoveryKey(recoveryKey)) !== id) return undefined
+    return { file, recoveryKey, id, write: () => () => {} }
+  } catch {
+    return undefined
+  }
+}
+
+/** The default is outside projects, and has a name that uploads leave out. */
+function keyPath(network: string, { key }: FounderFlags, env: NodeJS.ProcessEnv): string {
+  return expandPath(key ?? `~/swarm-${network}-recovery.key`, env)
+}
+
+/** An empty file is free, because a command that is killed while it writes the key leaves one. */
+function isTaken(file: string): boolean {
+  try {
+    const stats = lstatSync(file)
+    return !stats.isFile() || stats.size > 0
+  } catch {
+    return false
+  }
 }
 
 export function recoveryKeyNote({ file }: RecoveryKeyFile): string {

@@ -1,38 +1,15 @@
 /** The commands of managed networks, with real nodes. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import test, { type ExecutionContext } from 'ava'
-import { saveNetworkSecret } from '../../../core/networks/networks.ts'
+import test from 'ava'
 import { until } from '../../../network/p2p/_net.ts'
-import { makePlace, swarm } from '../_harness.ts'
-import { writeRecoveryKey } from './founder.ts'
-
-function machine(t: ExecutionContext, name: string) {
-  const place = makePlace(t)
-  const env = {
-    ...place.env,
-    USER: name,
-    SWARM_NAME: `${name}-pc`,
-    SWARM_PROFILE: 'testnet',
-    SWARM_MDNS: 'false',
-    SWARM_OFFER: 'false',
-    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
-  }
-  const run = async (...args: string[]) => await swarm(args, { cwd: place.workDir, env })
-  const json = async (...args: string[]) => {
-    const { code, stdout, stderr } = await run(...args, '--json')
-    t.is(code, 0, stdout + stderr)
-    return JSON.parse(stdout)
-  }
-  t.teardown(async () => void (await run('stop', '--force')))
-  return { ...place, run, json }
-}
+import { machine } from './_machine.ts'
 
 test.serial('a lab invites and removes, and a join that fails changes nothing', async (t) => {
   const anna = machine(t, 'anna')
   const ben = machine(t, 'ben')
   const eve = machine(t, 'eve')
-  const { stderr: made } = await anna.run('network', 'new', 'lab', '--managed')
+  const { stderr: made } = await anna.run('network', 'new', 'lab')
   const keyFile = join(anna.dir, 'swarm-lab-recovery.key')
   t.true(made.includes(`the recovery key is in ${keyFile}`), made)
   t.is(statSync(keyFile).mode & 0o777, 0o600)
@@ -50,7 +27,7 @@ test.serial('a lab invites and removes, and a join that fails changes nothing', 
   t.like(stopped, { code: 120 })
   t.regex(stopped.stderr, /was used by another machine/)
   t.like(await eve.json('network'), { network: 'swarm', running: false, others: [] })
-  await eve.json('network', 'new', 'club')
+  await eve.json('network', 'new', 'club', '--shared-secret')
   t.like(await eve.run('join', invitation), { code: 120 })
   t.like(await eve.json('network'), { network: 'club', running: true, others: [] })
 
@@ -79,7 +56,7 @@ test.serial('commands take and show the names of members', async (t) => {
   const anna = machine(t, 'anna')
   const ben = machine(t, 'ben')
   t.regex((await anna.run('provider', 'set', '--allow', 'member:ben')).stderr, /only a running node/)
-  await anna.json('network', 'new', 'lab', '--managed')
+  await anna.json('network', 'new', 'lab')
   await ben.json('join', (await anna.json('network', 'invite', 'ben')).invitation)
   t.regex((await anna.run('machines')).stdout, /member:ben/)
   t.regex((await ben.run('network', 'audit')).stdout, /anna +admitted +anna .*\n.*anna +admitted +ben /)
@@ -103,7 +80,7 @@ test.serial('an upgrade needs a yes from its admin, and its ID on the other mach
   const anna = machine(t, 'anna')
   const ben = machine(t, 'ben')
   const eve = machine(t, 'eve')
-  const { invitation } = await anna.json('network', 'new', 'lab')
+  const { invitation } = await anna.json('network', 'new', 'lab', '--shared-secret')
   for (const each of [ben, eve]) await each.json('join', invitation)
   const keyFile = join(anna.dir, 'lab.key')
   const flags = ['--key', keyFile, '--member', 'ben=ben-pc', '--without', 'eve-pc']
@@ -124,19 +101,10 @@ test.serial('an upgrade needs a yes from its admin, and its ID on the other mach
   t.like(await ben.json('join', invitation), { kind: 'managed' }, 'the old invitation does not undo it')
 })
 
-test.serial('a founding that was interrupted can be repeated', async (t) => {
-  const anna = machine(t, 'anna')
-  const { id } = writeRecoveryKey('lab', {}, anna.env)
-  saveNetworkSecret(anna.dataDir, 'lab', { id, credential: {}, addresses: [] })
-  t.regex((await anna.run('join', 'lab')).stderr, /to finish creating it: swarm network new lab --managed/)
-  t.like(await anna.json('network', 'new', 'lab', '--managed'), { id, name: 'anna' })
-  t.like(await anna.json('network'), { others: [], membership: { isAdmin: true } })
-})
-
 test.serial('--discard says who returns, and changes nothing without a yes', async (t) => {
   const anna = machine(t, 'anna')
   const ben = machine(t, 'ben')
-  const { keyFile } = await anna.json('network', 'new', 'lab', '--managed')
+  const { keyFile } = await anna.json('network', 'new', 'lab')
   await ben.json('join', (await anna.json('network', 'invite', 'ben')).invitation)
   await ben.json('network', 'admin', 'add', 'ben', '--key', keyFile)
   const eve = machine(t, 'eve')

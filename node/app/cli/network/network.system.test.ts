@@ -30,7 +30,7 @@ function setUp(t: ExecutionContext) {
 test('who has the invitation is in the closed network, until it gets a new secret', async (t) => {
   const anna = setUp(t)
   const ben = setUp(t)
-  const made = await anna.json('network', 'new', 'lab')
+  const made = await anna.json('network', 'new', 'lab', '--shared-secret')
   t.false(made['hasPublicNode'])
   const text = String(made['invitation'])
   t.like(await anna.json('network', 'show'), { network: 'lab', kind: 'closed', invitation: text })
@@ -56,8 +56,8 @@ test('who has the invitation is in the closed network, until it gets a new secre
 test('joining another network of the same name says so, and one command leads back', async (t) => {
   const anna = setUp(t)
   const ben = setUp(t)
-  await anna.json('network', 'new', 'lab')
-  const { invitation: own } = await ben.json('network', 'new', 'lab')
+  await anna.json('network', 'new', 'lab', '--shared-secret')
+  const { invitation: own } = await ben.json('network', 'new', 'lab', '--shared-secret')
   const { invitation } = await anna.json('network', 'show')
   const { stderr } = await ben.run('join', String(invitation))
   const [, back = ''] = /had a different secret for lab.* swarm join (lab@\w+)/.exec(stderr) ?? []
@@ -71,7 +71,7 @@ test('joining another network of the same name says so, and one command leads ba
 test('a friend’s invitation leads into her closed network', async (t) => {
   const anna = setUp(t)
   const ben = setUp(t)
-  await anna.json('network', 'new', 'lab')
+  await anna.json('network', 'new', 'lab', '--shared-secret')
   const { invitation } = await anna.json('invite', 'ben')
   t.is((await ben.run('start', '--detach')).code, 0)
   const refused = await ben.run('join', String(invitation))
@@ -85,7 +85,7 @@ test('a friend’s invitation leads into her closed network', async (t) => {
 test('a friend’s invitation that fails leaves the node in its network, without the secret', async (t) => {
   const anna = setUp(t)
   const ben = setUp(t)
-  await anna.json('network', 'new', 'lab')
+  await anna.json('network', 'new', 'lab', '--shared-secret')
   const { stdout, stderr } = await anna.run('invite', 'ben')
   t.regex(stderr, /private network, lab; that part never expires/)
   await anna.json('friend', 'remove', 'ben')
@@ -93,7 +93,7 @@ test('a friend’s invitation that fails leaves the node in its network, without
   t.like(await ben.json('network'), { network: 'swarm', running: false })
   t.deepEqual((await ben.json('network'))['others'], [])
 
-  await anna.json('network', 'new', 'club', '--managed', '--name', 'anna', '--key', join(anna.workDir, 'club.key'))
+  await anna.json('network', 'new', 'club', '--name', 'anna', '--key', join(anna.workDir, 'club.key'))
   const { invitation } = await anna.json('invite', 'ben')
   t.regex((await ben.run('join', '--yes', String(invitation))).stderr, /ask an admin to run `swarm network invite/)
   t.like(await ben.json('network'), { network: 'swarm', running: false })
@@ -113,7 +113,7 @@ test('only a yes in a terminal shows a name in the queue, and it can be withdraw
 })
 
 test('a node with jobs stays in its network, and nothing has changed', async (t) => {
-  const { run, dataDir } = setUp(t)
+  const { run, dir, dataDir } = setUp(t)
   const node = await serveDouble(t, dataDir)
   node.state.status = { ...node.state.status, activeJobs: [JOB], installed: { folder: '/x', running: '0.2.0' } }
   for (const words of [
@@ -124,6 +124,7 @@ test('a node with jobs stays in its network, and nothing has changed', async (t)
     t.is(code, 120)
     t.regex(stderr, new RegExp(`${JOB}; the node stays in it\\n→ repeat this command when they have finished`))
   }
+  t.false(existsSync(join(dir, 'swarm-lab-recovery.key')))
   t.false(existsSync(join(dataDir, 'networks.json')))
   t.false(existsSync(join(dataDir, 'config.json')))
 })

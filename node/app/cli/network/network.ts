@@ -21,7 +21,7 @@ import { UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { count } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
-import { enterNetwork, isInNetwork, tryNetwork } from './enter.ts'
+import { enterNetwork, isInNetwork } from './enter.ts'
 import type { FounderFlags } from './founder.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 import { invitationOf } from './invitation.ts'
@@ -95,54 +95,24 @@ function memberText({ name, isAdmin = false }: Partial<Membership> = {}): string
   return name === undefined ? '' : `${name}${isAdmin ? ', admin' : ''}; list all: swarm network members`
 }
 
-export async function newNetwork(invocation: Invocation<FounderFlags & { managed?: true }>): Promise<void> {
+export async function newNetwork(invocation: Invocation<FounderFlags & { sharedSecret?: true }>): Promise<void> {
   const { flags, args, env } = invocation
   const [name = ''] = args
   checkPrivateNetworkName(name)
   const { dataDir } = await findNode(flags, env)
   const known = knownNetwork(dataDir, name)
-  if (flags.managed === true && isUnfounded(known)) return await newManagedNetwork(invocation, name, known?.id)
-  if (known !== undefined)
+  const { foundNetwork, interruptedFounding } = await import('./founding.ts')
+  const interrupted = flags.sharedSecret ? undefined : interruptedFounding(invocation, dataDir, name)
+  if (known !== undefined && !isUnfounded(known) && interrupted === undefined)
     throw new UsageError(
       `this node already knows a private network named ${name}`,
-      `join it with \`swarm join ${name}\`, give it a new secret with \`swarm network renew\`, or choose another name`
+      `join it with \`swarm join ${name}\`, or choose another name`
     )
-  if (flags.managed === true) return await newManagedNetwork(invocation, name)
-  if ((flags.name ?? flags.key) !== undefined)
-    throw new UsageError('--name and --key are for a managed network', 'add --managed')
+  if (!flags.sharedSecret) return await foundNetwork(invocation, name, interrupted)
   await enterWithNewSecret(invocation, name, [
     `this node is now in the private network ${name}. Others join with: swarm join INVITATION`,
     'anyone with this invitation can join, and it never expires: send it only to people you want in the network'
   ])
-}
-
-/** @param interruptedId the ID of an earlier attempt, whose recovery key is used if its file is still there */
-async function newManagedNetwork(
-  invocation: Invocation<FounderFlags>,
-  network: string,
-  interruptedId?: string
-): Promise<void> {
-  const { flags, env, output } = invocation
-  const { founderName, recoveryKeyNote, writeRecoveryKey } = await import('./founder.ts')
-  const name = founderName(flags, env)
-  const keyFile = writeRecoveryKey(network, flags, env, interruptedId)
-  const { id, recoveryKey } = keyFile
-  const target = { name: network, closed: { id, credential: {}, addresses: [] } }
-  const status = await tryNetwork(invocation, target, async (client) => {
-    await responseJson(client.network.charter.$post({ json: { recoveryKey, name, members: [] } }))
-    return await responseJson(client.status.$get())
-  }).catch((error: unknown) => {
-    keyFile.remove()
-    throw error
-  })
-  if (output.json)
-    return printJson(output, { network, id, name, keyFile: keyFile.file, hasPublicNode: hasPublicNode(status) })
-  output.err.line(
-    `you, ${name}, are the admin of the managed network ${network}; invite others: swarm network invite NAME`
-  )
-  output.err.line(recoveryKeyNote(keyFile))
-  printLanOnlyNote(output.err, status)
-  await (await import('./shown-name.ts')).askToShowName(invocation)
 }
 
 export async function renewNetwork(invocation: Invocation<object>): Promise<void> {

@@ -12,7 +12,7 @@ import { type ApiClient, responseJson } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { confirmOrThrow } from './confirm.ts'
-import { type FounderFlags, founderName, memberName, recoveryKeyNote, writeRecoveryKey } from './founder.ts'
+import { type FounderFlags, founderName, memberName, newKeyFile, recoveryKeyNote } from './founder.ts'
 
 interface UpgradeFlags extends FounderFlags {
   member?: string[]
@@ -108,22 +108,18 @@ async function found({ invocation, client, network, plan }: UpgradeContext): Pro
     noteOn(member)
   ])
   const columns = [{ head: 'NAME' }, { head: 'MACHINE', least: 8 }, { head: 'PEER' }, { head: 'NOTE', wraps: true }]
-  const keyFile = writeRecoveryKey(network, flags, env)
-  try {
-    const consequences = [
-      `you, ${name}, become the admin of ${network}, and these machines its members:`,
-      table(err, columns, [[name, 'this machine', '', ''], ...rows]),
-      'to change that: --member NAME=MACHINE, --without MACHINE, --name NAME. All other machines are disconnected, and need an invitation',
-      ...endingLines(plan),
-      "other members' join tokens and project keys end too",
-      'until a machine has confirmed the upgrade, it enforces no removals, and cannot reach members that join later'
-    ]
-    await confirmOrThrow(invocation, consequences, `Upgrade ${network}?`)
-  } catch (error) {
-    keyFile.remove()
-    throw error
-  }
+  const keyFile = newKeyFile(network, flags, env)
+  const consequences = [
+    `you, ${name}, become the admin of ${network}, and these machines its members:`,
+    table(err, columns, [[name, 'this machine', '', ''], ...rows]),
+    'to change that: --member NAME=MACHINE, --without MACHINE, --name NAME. All other machines are disconnected, and need an invitation',
+    ...endingLines(plan),
+    "other members' join tokens and project keys end too",
+    'until a machine has confirmed the upgrade, it enforces no removals, and cannot reach members that join later'
+  ]
+  await confirmOrThrow(invocation, consequences, `Upgrade ${network}?`)
   // After a failure the file stays, because the node may have made the upgrade all the same.
+  keyFile.write()
   const members = machines.map((machine) => ({ peer: machine.peer, name: machine.name }))
   const json = { recoveryKey: keyFile.recoveryKey, name, members }
   const { id } = await responseJson(client.network.charter.$post({ json }))

@@ -44,7 +44,10 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
   await printInvitation(output, invitation)
   err.line(`send this to ${plain(name)}, who runs: swarm join INVITATION`)
   const { network, networkMark, membership, provider } = await responseJson(client.status.$get())
-  if (membership !== undefined) err.line(`it works only on a machine that is a member of ${network}`)
+  if (membership !== undefined)
+    err.line(
+      `it works only on a machine that is a member of ${network}; an admin adds one with: swarm network invite ${plain(name)}`
+    )
   else if (networkMark !== undefined)
     err.line(`it also lets ${plain(name)} join this node's private network, ${network}; that part never expires`)
   if (!servesFriends(provider.settings.allow))
