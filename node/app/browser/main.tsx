@@ -1,8 +1,8 @@
 /** The dashboard's entry point: navigation, and the view selected by the URL hash. */
 import { type JSX, render } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { NodeStatus } from '../../jobs/node.ts'
-import { useLive } from './api.tsx'
+import { Failure, useLive } from './api.tsx'
 import { Data } from './data/data.tsx'
 import { Home } from './home/home.tsx'
 import { Jobs } from './jobs/jobs.tsx'
@@ -57,6 +57,17 @@ function useRoute(): string {
   return route
 }
 
+/** An uncaught error in a view would stop the whole page from rendering, also its navigation. */
+function ViewBoundary({ children }: { children: JSX.Element }): JSX.Element {
+  const [error] = useErrorBoundary((cause: unknown) => reportError(cause)) as [unknown, () => void]
+  if (error === undefined) return children
+  const failure = new Failure(0, {
+    message: 'this view could not be shown',
+    hint: "reload the page; if that does not help, report the error in the browser's console as a bug"
+  })
+  return <ErrorNotice failure={failure} />
+}
+
 function Dashboard(): JSX.Element {
   const route = useRoute()
   const { data: status, failure } = useLive<NodeStatus>('status', 3000)
@@ -97,7 +108,11 @@ function Dashboard(): JSX.Element {
       </nav>
       <main tabIndex={-1}>
         <ErrorNotice failure={failure} />
-        {status !== undefined && <CurrentView status={status} rest={rest.join('/')} />}
+        {status !== undefined && (
+          <ViewBoundary key={view.path}>
+            <CurrentView status={status} rest={rest.join('/')} />
+          </ViewBoundary>
+        )}
       </main>
     </>
   )

@@ -71,3 +71,25 @@ test(`${NEEDS_BROWSER} an error never passes for a file or a complete reply`, as
   await page.getByRole('button', { name: 'Send' }).click()
   await page.getByRole('alert').filter({ hasText: 'out of memory' }).waitFor()
 })
+
+test(`${NEEDS_BROWSER} a study is shown before its first report`, async (t) => {
+  const page = await openDashboard(t)
+  await page.route(/v1\/studies$/, async (route) => {
+    const { studies } = (await (await route.fetch()).json()) as { studies: object[] }
+    await route.fulfill({ json: { studies: [{ ...studies[0], name: 'new', trials: [] }, ...studies] } })
+  })
+  await visit(page, 'studies')
+  await page.getByText('0 of 24 trials').waitFor()
+  t.deepEqual(await page.locator('.card h2').allInnerTexts(), ['thumbnails', 'new', 'digits'])
+})
+
+test(`${NEEDS_BROWSER} a view that fails leaves the others working`, async (t) => {
+  const page = await openDashboard(t)
+  page.removeAllListeners('pageerror')
+  await page.route(/v1\/studies$/, async (route) => await route.fulfill({ json: { studies: [{ name: 'broken' }] } }))
+  await visit(page, 'studies')
+  await page.getByText('this view could not be shown').waitFor()
+  await page.getByRole('link', { name: 'Jobs' }).click()
+  await page.getByRole('heading', { name: 'Jobs', level: 1 }).waitFor()
+  t.is(await page.getByRole('alert').count(), 0)
+})

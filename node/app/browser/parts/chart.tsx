@@ -23,7 +23,17 @@ const MAX_TABLE_ROWS = 200
 const WIDEN_GAPS = 2
 const STEP_FORMAT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 6 })
 
-export function Chart({ title, curves }: { title: string; curves: readonly Curve[] }): JSX.Element {
+interface ChartProps {
+  title: string
+  curves: readonly Curve[]
+}
+
+/** Renders nothing without curves, which uPlot cannot draw. */
+export function Chart(props: ChartProps): JSX.Element | null {
+  return props.curves.length === 0 ? null : <Plot {...props} />
+}
+
+function Plot({ title, curves }: ChartProps): JSX.Element {
   const container = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
   const data = uPlot.join(
