@@ -30,6 +30,7 @@ function RunningJobs({ status }: { status: NodeStatus }): JSX.Element {
         <Table
           label="Hosted jobs"
           heads={['Job', 'Requester', 'Resources', 'Utilization', '']}
+          keys={leases.map(({ job }) => job)}
           rows={leases.map((lease) => [
             <>
               <UntrustedText>{lease.name}</UntrustedText> <span class="muted">{LEASE_PHASES[lease.phase]}</span>

@@ -30,7 +30,7 @@ export function People(): JSX.Element {
       )}
       <ul class="rows">
         {friends.map(({ name, machines }) => (
-          <li>
+          <li key={name}>
             <UntrustedText>{name}</UntrustedText> <span class="muted">{count(machines.length, 'machine')}</span>
             <LocalOnly>
               <div class="actions">
@@ -54,7 +54,7 @@ export function People(): JSX.Element {
           </li>
         ))}
         {bans.map(({ name }) => (
-          <li>
+          <li key={name}>
             <UntrustedText>{name}</UntrustedText> <span class="state bad">banned</span>
             <LocalOnly>
               <div class="actions">

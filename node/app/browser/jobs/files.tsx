@@ -46,6 +46,7 @@ export function Files({ job }: { job: string }): JSX.Element {
       <Table
         label="Files"
         heads={['File', 'Provider', 'Size', '']}
+        keys={files.map(({ path, folder }) => `${folder.peer}/${path}`)}
         rows={files.slice(0, rowLimit).map(({ path, sizeBytes, folder: { peer, name } }) => {
           const fileUrl = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
           return [

@@ -21,6 +21,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
       <Table
         label="Providers"
         heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
+        keys={view.members.map(({ peer }) => peer)}
         rows={view.members.map((member) => {
           const { peer, name, units: leased, region, lost } = member
           const state = memberStateText(member)

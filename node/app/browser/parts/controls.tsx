@@ -124,10 +124,15 @@ interface ConfirmProps extends DialogButtonProps {
   request: Readonly<Parameters<typeof apiRequest>>
 }
 
-/** A button that sends one API request after a confirmation dialog. */
+/** A button that sends one API request after a confirmation dialog. The dialog closes if that request changes. */
 export function ConfirmButton({ request, children, ...dialogProps }: ConfirmProps): JSX.Element {
   return (
-    <DialogButton confirmLook="bad" {...dialogProps} onConfirm={async () => await apiRequest(...request)}>
+    <DialogButton
+      key={JSON.stringify(request)}
+      confirmLook="bad"
+      {...dialogProps}
+      onConfirm={async () => await apiRequest(...request)}
+    >
       <p>{children}</p>
     </DialogButton>
   )

@@ -99,8 +99,16 @@ export function ChartDataTable(props: {
   )
 }
 
+interface TableProps {
+  label: string
+  heads: string[]
+  rows: ComponentChildren[][]
+  /** Identifies each row, so that its open dialog stays with it when other rows come and go. */
+  keys?: string[]
+}
+
 /** Renders nothing if there are no rows. */
-export function Table(props: { heads: string[]; rows: ComponentChildren[][]; label: string }): JSX.Element | null {
+export function Table(props: TableProps): JSX.Element | null {
   if (props.rows.length === 0) return null
   return (
     // A scrollable region must be focusable by keyboard.
@@ -114,8 +122,8 @@ export function Table(props: { heads: string[]; rows: ComponentChildren[][]; lab
           </tr>
         </thead>
         <tbody>
-          {props.rows.map((row) => (
-            <tr>
+          {props.rows.map((row, index) => (
+            <tr key={props.keys?.[index]}>
               {row.map((cell, column) => (
                 <td data-head={props.heads[column]}>
                   <div>{cell}</div>
