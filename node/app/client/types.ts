@@ -3478,7 +3478,7 @@ export interface Operations {
       acceptClaimed?: true | undefined
       only?: string | undefined
       forget?: true | undefined
-      /** those of an earlier quote, which then are the price ceiling */
+      /** those of an earlier quote or search, which then are the price ceiling */
       prices?:
         | Array<{
             currency?: string | undefined
@@ -3665,7 +3665,7 @@ export interface Operations {
       acceptClaimed?: true | undefined
       only?: string | undefined
       forget?: true | undefined
-      /** those of an earlier quote, which then are the price ceiling */
+      /** those of an earlier quote or search, which then are the price ceiling */
       prices?:
         | Array<{
             currency?: string | undefined
@@ -5425,6 +5425,14 @@ export interface Operations {
             >
           >
         | undefined
+      /** those of an earlier quote or search, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
       /** keep the files, so that the job can run again */
       keep?: boolean | undefined
       only?: string | undefined
@@ -5446,7 +5454,7 @@ export interface Operations {
       acceptClaimed?: true | undefined
       only?: string | undefined
       forget?: true | undefined
-      /** those of an earlier quote, which then are the price ceiling */
+      /** those of an earlier quote or search, which then are the price ceiling */
       prices?:
         | Array<{
             currency?: string | undefined
@@ -5475,7 +5483,7 @@ export interface Operations {
       acceptClaimed?: true | undefined
       only?: string | undefined
       forget?: true | undefined
-      /** those of an earlier quote, which then are the price ceiling */
+      /** those of an earlier quote or search, which then are the price ceiling */
       prices?:
         | Array<{
             currency?: string | undefined
@@ -5514,6 +5522,15 @@ export interface Operations {
   'POST /v1/notebooks': {
     body: {
       gpus?: string | undefined
+      acceptClaimed?: true | undefined
+      /** those of an earlier quote or search, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
       only?: string | undefined
       forget?: boolean | undefined
     }

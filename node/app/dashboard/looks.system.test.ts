@@ -97,9 +97,9 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('print(1)') }
   await page.getByLabel('File', { exact: true }).setInputFiles(file)
   const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
-  await page.getByLabel('GPU').first().selectOption('h100')
+  await page.getByLabel('GPU').first().selectOption('H100 80GB')
   await answered
-  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs about 0.3 credits').waitFor()
+  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs up to about 0.6 credits').waitFor()
   t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
     command: ['python', 'train.py'],
     gpu: 'h100',

@@ -57,9 +57,10 @@ export async function submitJob(
 export async function submitDescribed(
   node: SwarmNode,
   { body, notes, warnings }: Described<Submission>,
-  signal?: AbortSignal
+  signal?: AbortSignal,
+  prices?: JobSubmission['prices']
 ) {
-  return { ...(await submitJob(node, check(SubmitSchema, body), signal, notes)), warnings }
+  return { ...(await submitJob(node, { ...check(SubmitSchema, body), prices }, signal, notes)), warnings }
 }
 
 export async function beginWorkload<Asked extends Workload, View extends UploadNotes>(

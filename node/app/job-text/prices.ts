@@ -77,7 +77,7 @@ export function partPriceLines<Part extends Priced & { name: string }>(
   )
 }
 
-function nonFreeRanges(prices: readonly PriceRange[]): PriceRange[] {
+export function nonFreeRanges(prices: readonly PriceRange[]): PriceRange[] {
   return prices.filter(({ highestMicro }) => highestMicro > 0)
 }
 
@@ -88,7 +88,7 @@ function ceilingLine(charged: readonly PriceRange[], unit = ''): string {
 
 const PER_HOUR = 'per hour for each GPU or CPU machine'
 
-function rangesText(charged: readonly PriceRange[], units: number): string {
+export function rangesText(charged: readonly PriceRange[], units: number): string {
   return charged.map((range) => rangeText(range, units)).join(' or ')
 }
 

@@ -7,6 +7,11 @@ const Flag = z.string().max(256).optional()
 
 const PricesSchema = z.array(z.object({ currency: CurrencySchema.optional(), lowestMicro: Count, highestMicro: Count }))
 
+/** The prices that a form has shown. */
+export const ShownPricesSchema = PricesSchema.max(256)
+  .optional()
+  .describe('those of an earlier quote or search, which then are the price ceiling')
+
 /**
  * The fields other than `model` and `prices` are flags of `swarm serve` and `swarm finetune`, with values as on the
  * command line.
@@ -18,7 +23,7 @@ const ModelSchema = z.strictObject({
   acceptClaimed: z.literal(true).optional(),
   only: z.string().max(4096).optional(),
   forget: z.literal(true).optional(),
-  prices: PricesSchema.max(256).optional().describe('those of an earlier quote, which then are the price ceiling')
+  prices: ShownPricesSchema
 })
 
 export const ServeModelSchema = ModelSchema.extend({ replicas: Flag, budget: Flag })

@@ -1,13 +1,15 @@
 /** Summarizes the availability and prices of each type of hardware on offer. */
 import { ANY_PROVIDER } from '../../schema/any-provider.ts'
-import { type Amount, formatAmount } from '../../../core/text/money.ts'
+import { type PriceRange, priceRanges } from '../../../../protocol/payment/prices.ts'
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { units } from '../../format/gpus.ts'
 import { unitCounts, withoutPoolProviders } from '../../format/pools.ts'
+import { nonFreeRanges, rangesText } from '../../job-text/prices.ts'
 
 export interface HardwareKind {
-  /** The model name, as accepted by `--gpus`. */
   model: string
+  /** The value of `--gpus` that requests this model with this memory. Empty for a job without GPUs. */
+  gpus: string
   /** Such as `RTX4090 24GB`. */
   name: string
   /**
@@ -18,8 +20,8 @@ export interface HardwareKind {
   free: number
   /** The total number of units. */
   all: number
-  /** The lowest hourly price in each currency, credits first. */
-  least: Amount[]
+  /** The hourly prices in each currency, credits first. */
+  prices: PriceRange[]
 }
 
 /** A search that matches every provider. */
@@ -27,56 +29,44 @@ export const ALL_PROVIDERS_QUERY = { limit: 1000, needs: ANY_PROVIDER }
 
 /** Groups providers by hardware type, sorted by free units in descending order. */
 export function kindsOf(providers: readonly ProviderListing[]): HardwareKind[] {
-  const kinds = new Map<string, HardwareKind>()
-  for (const listing of withoutPoolProviders(providers)) {
-    const { advert } = listing
-    const counts = unitCounts(listing)
-    const [firstUnit] = advert.units
-    if (firstUnit === undefined) continue
-    const name = units([firstUnit])
-    const { free, all, least } = kinds.get(name) ?? { free: 0, all: 0, least: [] }
-    const { priceMicroPerGpuHour: micro, payment } = advert
-    kinds.set(name, {
-      model: firstUnit.model,
-      name,
-      isClaimed: firstUnit.claimed,
-      free: free + counts.free,
-      all: all + counts.all,
-      least: keepLowestPrice(least, { micro, ...(payment && { currency: payment.currency }) })
-    })
-  }
-  return [...kinds.values()].sort((a, b) => b.free - a.free)
+  const byName = Map.groupBy(withoutPoolProviders(providers), ({ advert }) => units(advert.units.slice(0, 1)))
+  const kinds = [...byName].flatMap(([name, listings]) => {
+    const unit = listings[0]?.advert.units[0]
+    if (unit === undefined) return []
+    const { model, memoryGb, claimed } = unit
+    const gpus = memoryGb === 0 ? model : `${model}:${memoryGb}GB`
+    return { model, gpus, name, isClaimed: claimed, ...totalsOf(listings) }
+  })
+  return kinds.sort((a, b) => b.free - a.free)
 }
 
-/**
- * The summary for a job without GPUs: any machine can run it, at the price of one unit. Returns undefined if there are
- * no machines.
- */
-export function cpuOnlyKind(kinds: readonly HardwareKind[]): HardwareKind | undefined {
-  if (kinds.length === 0) return undefined
+/** The summary for a job without GPUs: any machine can run it, at the price of one unit. */
+export function cpuOnlyKind(providers: readonly ProviderListing[]): HardwareKind {
   return {
     model: '',
+    gpus: '',
     name: 'None (CPU only)',
     isClaimed: false,
-    free: kinds.reduce((sum, { free }) => sum + free, 0),
-    all: kinds.reduce((sum, { all }) => sum + all, 0),
-    least: kinds.flatMap(({ least }) => least).reduce(keepLowestPrice, [])
+    ...totalsOf(withoutPoolProviders(providers))
   }
 }
 
-function keepLowestPrice(lowestPrices: Amount[], price: Amount): Amount[] {
-  if (lowestPrices.some(({ currency, micro }) => currency === price.currency && micro <= price.micro))
-    return lowestPrices
-  const others = lowestPrices.filter(({ currency }) => currency !== price.currency)
-  return [...others, price].sort((a, b) => (a.currency ?? '').localeCompare(b.currency ?? ''))
+function totalsOf(listings: readonly ProviderListing[]): Pick<HardwareKind, 'free' | 'all' | 'prices'> {
+  const counts = listings.map((listing) => unitCounts(listing))
+  const adverts = listings.map(({ advert }) => advert)
+  return {
+    free: counts.reduce((sum, { free }) => sum + free, 0),
+    all: counts.reduce((sum, { all }) => sum + all, 0),
+    prices: priceRanges(adverts, undefined).sort((a, b) => (a.currency ?? '').localeCompare(b.currency ?? ''))
+  }
 }
 
 /**
- * Formats the lowest prices, such as `from 2 credits or 0.40 USD`.
+ * Formats the prices, such as `2 credits or 0.40 USD to 0.50 USD`.
  * @param per a suffix for the prices, such as their time unit
  */
-export function lowestPriceText({ least }: HardwareKind, per = ''): string {
-  const prices = least.filter(({ micro }) => micro > 0).map(({ micro, currency }) => formatAmount(micro, currency))
-  if (prices.length === 0) return 'free of charge'
-  return `${prices.length < least.length ? 'free of charge, or ' : ''}from ${prices.join(' or ')}${per}`
+export function pricesText({ prices }: HardwareKind, per = ''): string {
+  const charged = nonFreeRanges(prices)
+  if (charged.length === 0) return 'free of charge'
+  return `${charged.length < prices.length ? 'free of charge, or ' : ''}${rangesText(charged, 1)}${per}`
 }

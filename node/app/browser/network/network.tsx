@@ -7,7 +7,7 @@ import type { PeerView } from '../../../network/p2p/p2p.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
 import { count, hours, priceText } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { ALL_PROVIDERS_QUERY, kindsOf, lowestPriceText } from './kinds.ts'
+import { ALL_PROVIDERS_QUERY, kindsOf, pricesText } from './kinds.ts'
 import { Members } from './members.tsx'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, Metric, Table, UntrustedText } from '../parts/layout.tsx'
@@ -116,7 +116,7 @@ function FreeCapacity({ providers }: { providers: readonly ProviderListing[] }):
           <Metric
             name={<UntrustedText>{kind.name}</UntrustedText>}
             value={String(kind.free)}
-            more={`of ${kind.all}, ${lowestPriceText(kind)}`}
+            more={`of ${kind.all}, ${pricesText(kind)}`}
           />
         ))}
       </div>

@@ -1,17 +1,19 @@
 /** The hardware fields of the run form, with a cost and time estimate for the command. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import type { PriceRange } from '../../../../protocol/payment/prices.ts'
 import type { Forecast } from '../../../jobs/job.ts'
 import type { ProviderQueryResult } from '../../../jobs/node.ts'
 import { expectedTime } from '../../format/running-time.ts'
 import { capitalised } from '../../format/text.ts'
 import { HOUR_MS } from '../../format/units.ts'
+import { nonFreeRanges } from '../../job-text/prices.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { useLive } from '../api.tsx'
 import { MissingLimit } from '../home/spending.tsx'
 import { QUEUE_TIME } from '../jobs/job-api.ts'
 import { Field } from '../parts/controls.tsx'
-import { ALL_PROVIDERS_QUERY, type HardwareKind, kindsOf, lowestPriceText, cpuOnlyKind } from '../network/kinds.ts'
+import { ALL_PROVIDERS_QUERY, type HardwareKind, kindsOf, pricesText, cpuOnlyKind } from '../network/kinds.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
 
 const SEARCH_POLL_MS = 30_000
@@ -19,10 +21,17 @@ const FORECAST_POLL_MS = 60_000
 /** The debounce delay for the command field. */
 const DEBOUNCE_MS = 300
 
-/** The types of hardware currently on offer. */
+/**
+ * The types of hardware that a form can choose, CPU only first. Each keeps its place, also if its providers leave, so
+ * that a refresh never changes what the user has selected.
+ */
 export function useKinds(): HardwareKind[] {
   const { data } = useLive<ProviderQueryResult>('providers/search', SEARCH_POLL_MS, ALL_PROVIDERS_QUERY)
-  return kindsOf(data?.providers ?? [])
+  const [seen] = useState(() => new Map<string, HardwareKind>())
+  const providers = data?.providers ?? []
+  const gpuKinds = kindsOf(providers).filter(({ model }) => model !== 'cpu')
+  for (const kind of [cpuOnlyKind(providers), ...gpuKinds]) seen.set(kind.name, kind)
+  return [...seen.values()]
 }
 
 interface GpuSelectProps {
@@ -30,21 +39,19 @@ interface GpuSelectProps {
   kinds: readonly HardwareKind[]
   /** Whether Swarm can pick a GPU that fits, as it can for a model. If so, that is the default option. */
   canFit?: boolean
-  onChange?: (model: string) => void
+  onChange?: (name: string) => void
 }
 
 export function GpuSelect(props: GpuSelectProps): JSX.Element {
-  const cpuOnly = cpuOnlyKind(props.kinds)
-  const gpus = props.kinds.filter(({ model }) => model !== 'cpu')
   return (
     <p class="field">
       <label for={props.id}>GPU</label>
-      <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
-        {props.canFit === true && <option value="1">Any GPU that fits the model</option>}
-        <option value="">None (CPU only){cpuOnly !== undefined && `: ${lowestPriceText(cpuOnly, ' per hour')}`}</option>
-        {gpus.map((kind) => (
-          <option value={kind.model}>
-            {kind.name}: {lowestPriceText(kind, ' per hour')}
+      <select id={props.id} name="kind" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
+        {props.canFit === true && <option value="">Any GPU that fits the model</option>}
+        {props.kinds.map((kind) => (
+          <option key={kind.name} value={kind.name}>
+            {kind.name}
+            {kind.prices.length > 0 && `: ${pricesText(kind, ' per hour')}`}
           </option>
         ))}
       </select>
@@ -52,21 +59,40 @@ export function GpuSelect(props: GpuSelectProps): JSX.Element {
   )
 }
 
-/** @param props.bytes the size of the upload */
-export function HardwareFields({ command, bytes }: { command: string; bytes: number }): JSX.Element {
-  const kinds = useKinds()
-  const [model, setModel] = useState('')
+interface HardwareRequest {
+  flags: { gpus?: string; acceptClaimed?: true }
+  /** They become the job's price ceiling. */
+  prices: PriceRange[]
+}
+
+/** What a form's `GpuSelect` shows, as the fields of a request. */
+export function selectedHardware(form: FormData, kinds: readonly HardwareKind[]): HardwareRequest {
+  const kind = kinds.find(({ name }) => name === form.get('kind'))
+  if (kind === undefined) return { flags: { gpus: '1' }, prices: [] }
+  const { gpus, isClaimed, prices } = kind
+  return { flags: { ...(gpus !== '' && { gpus }), ...(isClaimed && { acceptClaimed: true }) }, prices }
+}
+
+interface HardwareFieldsProps {
+  kinds: readonly HardwareKind[]
+  command: string
+  /** The size of the upload. */
+  bytes: number
+}
+
+export function HardwareFields({ kinds, command, bytes }: HardwareFieldsProps): JSX.Element {
+  const [kindName, setKindName] = useState(kinds[0]?.name)
   const [hours, setHours] = useState('')
   const [machines, setMachines] = useState('1')
   const nodes = Math.max(1, Number(machines))
   const argv = parseCommand(useDebounced(command))
+  const { model = '', prices = [] } = kinds.find(({ name }) => name === kindName) ?? {}
   const forecastRequest = { command: argv, nodes, bytes, ...(model === '' ? {} : { gpu: model }) }
   const { data: forecast } = useLive<Forecast>(argv && 'jobs/forecast', FORECAST_POLL_MS, forecastRequest)
-  const kind = model === '' ? cpuOnlyKind(kinds) : kinds.find((each) => each.model === model)
   const forecastHours = forecast?.run && forecast.run.ms / HOUR_MS
   return (
     <>
-      <GpuSelect id="gpus" kinds={kinds} onChange={setModel} />
+      <GpuSelect id="gpus" kinds={kinds} onChange={setKindName} />
       <Field name="nodes" label="Machines" type="number" min="1" max="256" value="1" onInput={setMachines} />
       <Field
         label="Estimated duration in hours (optional)"
@@ -77,36 +103,29 @@ export function HardwareFields({ command, bytes }: { command: string; bytes: num
         onInput={setHours}
       />
       {hours !== '' && <input type="hidden" name="duration" value={`${Math.round(Number(hours) * 60)}m`} />}
-      {kind?.isClaimed === true && <input type="hidden" name="acceptClaimed" value="true" />}
       <p aria-live="polite">
         {forecast !== undefined && <>{capitalised(expectedTime(forecast))}. </>}
-        {kind !== undefined && <Cost kind={kind} nodes={nodes} hours={hours === '' ? forecastHours : Number(hours)} />}
+        {prices.length > 0 && (
+          <Cost prices={prices} nodes={nodes} hours={hours === '' ? forecastHours : Number(hours)} />
+        )}
       </p>
-      {kind !== undefined && <MissingLimit prices={kind.least} />}
+      <MissingLimit prices={prices} />
     </>
   )
 }
 
-/** The estimated cost. `kind.least` has the lowest hourly price in each currency, in millionths. */
-function Cost({ kind, nodes, hours }: { kind: HardwareKind; nodes: number; hours: number | undefined }): JSX.Element {
-  const costs = kind.least
-    .filter(({ micro }) => micro > 0)
-    .map(({ micro, currency }) =>
-      hours === undefined
-        ? formatAmount(micro * nodes, currency)
-        : formatTotal(Math.ceil(micro * nodes * hours), currency)
-    )
-  const mayBeFree = costs.length < kind.least.length
+/** The estimated cost at the highest prices, which the job may pay. */
+function Cost(props: { prices: readonly PriceRange[]; nodes: number; hours: number | undefined }): JSX.Element {
+  const { prices, nodes, hours } = props
+  const costs = nonFreeRanges(prices).map(({ highestMicro, currency }) =>
+    hours === undefined
+      ? `${formatAmount(highestMicro * nodes, currency)} per hour`
+      : formatTotal(Math.ceil(highestMicro * nodes * hours), currency)
+  )
   return (
     <>
-      It costs {mayBeFree && <strong>nothing</strong>}
-      {costs.length > 0 && (
-        <>
-          {mayBeFree && ', or '}about <strong>{costs.join(' or ')}</strong>
-        </>
-      )}
-      {costs.length > 0 && hours === undefined && ' per hour'}
-      {costs.length > 0 && ' on the cheapest machine'}. If the machines are busy, it waits in their queue for up to{' '}
+      It costs {costs.length > 0 && 'up to about '}
+      <strong>{costs.join(' or ') || 'nothing'}</strong>. If the machines are busy, it waits in their queue for up to{' '}
       {QUEUE_TIME}.
     </>
   )

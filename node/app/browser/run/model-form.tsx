@@ -9,7 +9,7 @@ import type { Quote } from '../../schema/models.ts'
 import { useLive } from '../api.tsx'
 import { Field, formFlags, formText, useAsyncAction } from '../parts/controls.tsx'
 import { ErrorNotice } from '../parts/layout.tsx'
-import { GpuSelect, useKinds } from './machines.tsx'
+import { GpuSelect, selectedHardware, useKinds } from './machines.tsx'
 import { PrivacyFields, privacyOptionsOf } from './privacy.tsx'
 
 const LIMIT_POLL_MS = 30_000
@@ -45,11 +45,10 @@ export function ModelForm({ action, flags, billing, onQuote, children }: ModelFo
     event.preventDefault()
     const element = event.currentTarget as HTMLFormElement
     const form = new FormData(element)
-    const isClaimed = kinds.some(({ model, isClaimed }) => isClaimed && model === formText(form, 'gpus'))
     const request = {
       model: toModelReference(formText(form, 'model')),
-      ...formFlags(form, ['gpus', ...flags]),
-      ...(isClaimed && { acceptClaimed: true }),
+      ...selectedHardware(form, kinds).flags,
+      ...formFlags(form, flags),
       ...privacyOptionsOf(form)
     }
     run(async () => {

@@ -4,15 +4,17 @@ import { useState } from 'preact/hooks'
 import { count } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { QUEUE_TIME, submitAndShow } from '../jobs/job-api.ts'
+import type { HardwareKind } from '../network/kinds.ts'
 import { Field, formFlags, formText, useAsyncAction } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice } from '../parts/layout.tsx'
 import { type UploadSelection, chooseFiles, type DroppedFile } from './choose.ts'
 import { Finetune } from './finetune.tsx'
-import { GpuSelect, HardwareFields, useKinds } from './machines.tsx'
+import { GpuSelect, HardwareFields, selectedHardware, useKinds } from './machines.tsx'
 import { droppedFiles, upload } from './upload.ts'
 import { PrivacyFields, privacyOptionsOf } from './privacy.tsx'
 
 export function Run(): JSX.Element {
+  const kinds = useKinds()
   const [selection, setSelection] = useState<UploadSelection>()
   const [command, setCommand] = useState<string>()
   const [uploadedCount, setUploadedCount] = useState(0)
@@ -22,15 +24,13 @@ export function Run(): JSX.Element {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
-    const flags = {
-      ...formFlags(form, ['gpus', 'nodes', 'duration']),
-      wait: QUEUE_TIME,
-      ...(form.has('acceptClaimed') ? { acceptClaimed: true } : {})
-    }
+    const hardware = selectedHardware(form, kinds)
+    const flags = { ...hardware.flags, ...formFlags(form, ['nodes', 'duration']), wait: QUEUE_TIME }
     run(async () => {
       const command = commandWords(formText(form, 'command'), 'command')
       const id = await upload(selection?.files ?? [], setUploadedCount)
-      await submitAndShow(`uploads/${id}/run`, { command, flags, keep: true, ...privacyOptionsOf(form) })
+      const request = { command, flags, prices: hardware.prices, keep: true, ...privacyOptionsOf(form) }
+      await submitAndShow(`uploads/${id}/run`, request)
     })
   }
   const defaultCommand = guessCommand(selection?.files ?? [])
@@ -68,6 +68,7 @@ export function Run(): JSX.Element {
           <form class="run" onSubmit={onSubmit}>
             <Field name="command" label="Command" value={defaultCommand} onInput={setCommand} required />
             <HardwareFields
+              kinds={kinds}
               command={command ?? defaultCommand}
               bytes={selection.files.reduce((sum, { file }) => sum + file.size, 0)}
             />
@@ -80,23 +81,24 @@ export function Run(): JSX.Element {
         <ErrorNotice failure={failure} />
       </Card>
       <Finetune />
-      <Notebook />
+      <Notebook kinds={kinds} />
     </>
   )
 }
 
-function Notebook(): JSX.Element {
+function Notebook({ kinds }: { kinds: readonly HardwareKind[] }): JSX.Element {
   const { busy, failure, run } = useAsyncAction()
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
-    run(async () => await submitAndShow('notebooks', { gpus: formText(form, 'gpus'), ...privacyOptionsOf(form) }))
+    const { flags, prices } = selectedHardware(form, kinds)
+    run(async () => await submitAndShow('notebooks', { ...flags, prices, ...privacyOptionsOf(form) }))
   }
   return (
     <Card title="Notebook" about="JupyterLab on a provider's machine. It stops after 30 minutes of inactivity.">
       <ErrorNotice failure={failure} />
       <form class="run" onSubmit={onSubmit}>
-        <GpuSelect id="notebook-gpus" kinds={useKinds()} />
+        <GpuSelect id="notebook-gpus" kinds={kinds} />
         <PrivacyFields />
         <button type="submit" class="main" disabled={busy}>
           Open a notebook

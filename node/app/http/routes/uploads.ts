@@ -7,6 +7,7 @@ import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
 import { AgainSchema } from '../../schema/jobs.ts'
+import { ShownPricesSchema } from '../../schema/models.ts'
 import { accept, acceptBytes } from '../validate.ts'
 
 export const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
@@ -18,10 +19,16 @@ const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
  */
 const PRIVACY_FIELDS = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
 /** `gpus` has the syntax of `swarm run --gpus`. */
-const NotebookSchema = z.object({ gpus: z.string().max(256).default(''), ...PRIVACY_FIELDS })
+const NotebookSchema = z.object({
+  gpus: z.string().max(256).default(''),
+  acceptClaimed: z.literal(true).optional(),
+  prices: ShownPricesSchema,
+  ...PRIVACY_FIELDS
+})
 const UploadRunSchema = z.object({
   command: z.array(z.string()).min(1).max(1024),
   flags: AgainSchema.shape.flags,
+  prices: ShownPricesSchema,
   keep: z.boolean().optional().describe('keep the files, so that the job can run again'),
   ...PRIVACY_FIELDS
 })
@@ -40,11 +47,11 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
     })
     .post('/uploads/:upload/run', upload, accept('json', UploadRunSchema), async (c) => {
       const { upload: id } = c.req.valid('param')
-      const { command, flags, keep = false, ...privacy } = c.req.valid('json')
+      const { command, flags, prices, keep = false, ...privacy } = c.req.valid('json')
       const { uploadedJob } = await import('../../submit/requests.ts')
       const request = { command, env: withCallerPython(), isKept: keep }
       const submission = await uploadedJob(uploads.folder(id), { ...flags, ...omitUndefined(privacy) }, request)
-      const submitted = await submitDescribed(node, submission, c.req.raw.signal)
+      const submitted = await submitDescribed(node, submission, c.req.raw.signal, prices)
       await (keep ? uploads.keep(id) : uploads.remove(id))
       return c.json(submitted, 201)
     })
@@ -53,13 +60,13 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       return c.json({ removed: true })
     })
     .post('/notebooks', accept('json', NotebookSchema), async (c) => {
-      const { gpus, ...privacy } = c.req.valid('json')
+      const { gpus, prices, ...others } = c.req.valid('json')
       const { buildNotebookJob } = await import('../../submit/notebook.ts')
       const id = await uploads.begin()
       try {
-        const flags = omitUndefined({ gpus: gpus || undefined, ...privacy })
+        const flags = omitUndefined({ gpus: gpus || undefined, ...others })
         const submission = await buildNotebookJob(uploads.folder(id), flags, withCallerPython())
-        return c.json(await submitDescribed(node, submission, c.req.raw.signal), 201)
+        return c.json(await submitDescribed(node, submission, c.req.raw.signal, prices), 201)
       } finally {
         await uploads.remove(id)
       }
