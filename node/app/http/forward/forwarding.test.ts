@@ -1,13 +1,19 @@
+import { execFile, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { createServer, get } from 'node:http'
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
+import { asCaller } from '../../../core/caller-env.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { JobMember } from '../../../jobs/job.ts'
 import { join } from '../../../files/transfer/bridge.ts'
+import { canSwitchUser } from '../../../machine/privileged/host/_other-user.ts'
 import { createNodeDouble } from '../_node-double.ts'
 import { JOB } from '../_samples.ts'
+import { CAN_FIND_CLIENT_USER } from './client-user.ts'
 import { type ForwardEvent, Forwarding } from './forwarding.ts'
 import type { Forward } from './listener.ts'
 
@@ -70,6 +76,36 @@ test('pages and upgraded connections come from the wanted port of the wanted ran
   const [, socket] = await once(asked, 'upgrade')
   socket.end('over the socket')
   t.is(await text(socket), 'over the socket')
+})
+
+const withOtherUsers = CAN_FIND_CLIENT_USER && canSwitchUser() ? test : test.skip
+const hasIpv6 = existsSync('/proc/net/tcp6')
+
+/** Requests a page as another user, with bash, since that user may be unable to run this Node.js. */
+async function fetchAs(uid: number, host: string, port: number): Promise<string> {
+  const script = `exec 3<>/dev/tcp/${host}/${port} && printf 'GET /page HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3`
+  return (await promisify(execFile)('bash', ['-c', script], { uid, gid: uid, cwd: '/' })).stdout
+}
+
+for (const host of hasIpv6 ? ['127.0.0.1', '::ffff:127.0.0.1'] : ['127.0.0.1'])
+  withOtherUsers(`[needs root] at ${host}, a port serves root and the user of sudo, and no other user`, async (t) => {
+    const { targets, listening, next } = await asCaller('SUDO_UID=4001', () => setUp(t))
+    const { local } = await listening()
+    t.like(await next(), { type: 'running' })
+    await t.throwsAsync(fetchAs(4002, host, local))
+    t.like(await next(), { reason: 'refused a connection from another user (uid 4002): this port serves only you' })
+    t.deepEqual(targets, [])
+    for (const uid of [0, 4001]) t.regex(await fetchAs(uid, host, local), /you asked for \/page/)
+  })
+
+withOtherUsers('[needs root] a user who sends and closes at once is not taken for root', async (t) => {
+  const { targets, listening, next } = await setUp(t)
+  const { local } = await listening()
+  t.like(await next(), { type: 'running' })
+  // This blocks the listener until the client has exited.
+  execFileSync('bash', ['-c', `echo hello >/dev/tcp/127.0.0.1/${local}`], { uid: 4002, gid: 4002, cwd: '/' })
+  t.like(await next(), { type: 'refused' })
+  t.deepEqual(targets, [])
 })
 
 test('a rank that the job does not have is refused before a port opens', async (t) => {

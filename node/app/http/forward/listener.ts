@@ -1,9 +1,11 @@
-/** Listens on loopback, and forwards each connection to a port inside a running job. */
+/** Listens on loopback, and forwards its user's connections to a port inside a running job. */
 import { createServer, type Server, type Socket } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { join } from '../../../files/transfer/bridge.ts'
+import { callerEnv } from '../../../core/caller-env.ts'
+import { CAN_FIND_CLIENT_USER, clientUid } from './client-user.ts'
 
 /** A mapping from a local port to a port in a job. */
 export interface Forward {
@@ -35,6 +37,8 @@ export class PortListener {
   #sockets = new Set<Socket>()
   #closed = new AbortController()
   #lastReason = ''
+  /** After `sudo swarm job forward`, the browser still runs as the user who typed that. */
+  #allowedUids = [0, process.geteuid?.(), Number(callerEnv()['SUDO_UID'])]
 
   private constructor(server: Server, options: ListenerOptions) {
     this.#server = server
@@ -64,6 +68,7 @@ export class PortListener {
       disconnected.abort(new Error('the client disconnected'))
     })
     try {
+      if (CAN_FIND_CLIENT_USER) await this.#checkUser(socket)
       const signal = AbortSignal.any([disconnected.signal, this.#closed.signal])
       const remote = await node.openPort(job, { port, rank, signal })
       this.#lastReason = ''
@@ -75,6 +80,14 @@ export class PortListener {
       this.#lastReason = reason
       onRefused(reason)
     }
+  }
+
+  /** A job's servers rarely ask for a password, and every user of this machine can reach loopback. */
+  async #checkUser(socket: Socket): Promise<void> {
+    const uid = await clientUid(socket)
+    if (uid === undefined) throw new Error('refused a connection that was closed before its user was known')
+    if (!this.#allowedUids.includes(uid))
+      throw new Error(`refused a connection from another user (uid ${uid}): this port serves only you`)
   }
 
   /** Also closes all connections. */

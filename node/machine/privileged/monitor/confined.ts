@@ -34,6 +34,11 @@ export interface Handover {
   ports: Array<LowPort & { fd: number }>
   /** Descriptors of the monitor's copies of files, keyed by the original's path. */
   fileFds: Record<string, number>
+  /**
+   * Descriptors of /proc/net/tcp and tcp6. They show uids as their opener sees them, and in the node's user namespace
+   * all the machine's users look alike.
+   */
+  tcpTableFds: number[]
   /** The descriptor of /dev/kmsg, on a machine with NVIDIA's driver. */
   kernelLogFd?: number
   warnings?: string[]

@@ -196,6 +196,8 @@ def bind_ports(ports: list[dict[str, Any]]) -> list[dict[str, Any]]:
 def open_descriptors(plan: dict[str, Any]) -> dict[str, Any]:
     """They come first and without gaps, so that Node.js finds them all when it sets close-on-exec."""
     opened = {"apiFd": bind_api(plan["socket"]), "ports": bind_ports(plan.get("ports", [])), "fileFds": plan["fileFds"]}
+    tcp_tables = filter(os.path.exists, ("/proc/self/net/tcp", "/proc/self/net/tcp6"))
+    opened["tcpTableFds"] = [inherited(os.open(path, os.O_RDONLY)) for path in tcp_tables]
     # NVIDIA's driver reports faults only there.
     if os.path.exists("/proc/driver/nvidia"):
         with contextlib.suppress(OSError):

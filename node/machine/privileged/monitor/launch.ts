@@ -31,7 +31,7 @@ export interface LaunchSpec {
   ports?: LowPort[]
   /** Open files that the program inherits, by path. */
   files?: Record<string, number>
-  handover: Omit<Handover, 'apiFd' | 'ports' | 'fileFds' | 'kernelLogFd'>
+  handover: Omit<Handover, 'apiFd' | 'ports' | 'fileFds' | 'tcpTableFds' | 'kernelLogFd'>
 }
 
 export interface Launched {
