@@ -67,7 +67,7 @@ imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
   "SWARM_SANDBOX" $values.sandbox
   "SWARM_ALLOW" $values.allow
   "SWARM_LOCAL_NETWORKS" (join "," $values.podCidrs | default "$(POD_IP)/14")
-  "SWARM_METRICS_PORT" $values.metrics.port
+  "SWARM_METRICS_PORT" (printf ":%d" (int $values.metrics.port))
 ) -}}
 {{- range $name, $_ := $values.env }}
 {{- if or (hasKey $env $name) (eq $name "SWARM_JOIN_TOKEN") }}

@@ -7,6 +7,7 @@ import { devNull } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Config } from '../../core/config/index.ts'
+import { parseMetricsAddress } from '../../core/config/metrics-address.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { parseTarget } from '../../core/notify/target.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
@@ -53,8 +54,9 @@ function pathsOutside(dataDir: string, paths: ReadonlyArray<string | undefined>)
   })
 }
 
-function lowPorts({ listen, metricsPort = 0 }: Config): LowPort[] {
-  const sockets: LowPort[] = [{ protocol: 'tcp', host: '', port: metricsPort }]
+function lowPorts({ listen, metricsPort = '' }: Config): LowPort[] {
+  const metrics = parseMetricsAddress(metricsPort)
+  const sockets: LowPort[] = metrics === undefined ? [] : [{ protocol: 'tcp', ...metrics }]
   for (const address of listen.map((text) => multiaddr(text))) {
     const { host = '', port = 0 } = hostOf(address) ?? {}
     sockets.push({ protocol: 'tcp', host, port })

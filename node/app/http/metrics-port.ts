@@ -2,19 +2,21 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { SwarmError } from '../../../protocol/errors.ts'
+import { parseMetricsAddress } from '../../core/config/metrics-address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { takeSocket } from '../../machine/privileged/monitor/inherited.ts'
 
 /** The port has no authentication, so it serves only these read-only endpoints. */
-export async function serveMetrics(node: SwarmNode, port: number, signal: AbortSignal): Promise<void> {
+export async function serveMetrics(node: SwarmNode, setting: number | string, signal: AbortSignal): Promise<void> {
+  const { host, port } = parseMetricsAddress(setting)!
   const server = createServer(({ url = '' }, response) => {
     const send = ([status, text]: TextResponse): void =>
       void response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4' }).end(text)
     respond(node, url.replace(/\?.*/, '')).then(send, () => send([503, 'unavailable\n']))
   })
-  const listenOptions = takeSocket('tcp', '', port) ?? { port }
+  const listenOptions = takeSocket('tcp', host, port) ?? { host: host || undefined, port }
   await once(server.listen({ ...listenOptions, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
-    const message = `cannot serve metrics on port ${port} (${cause.code}); choose another one with --metrics-port`
+    const message = `cannot serve metrics on port ${setting} (${cause.code}); choose another one with --metrics-port`
     throw new SwarmError('MetricsError', 'ERR_METRICS_PORT', message, { cause })
   })
 }

@@ -8,6 +8,7 @@ import { ALLOWED, allowedEntry } from '../offering/allowed.ts'
 import { HOURS, parseHours } from '../offering/hours.ts'
 import { IMAGES, parseImages } from '../offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../offering/power-limit.ts'
+import { parseMetricsAddress } from './metrics-address.ts'
 import { expandPath } from './paths.ts'
 import { readProjectKey } from './project-key.ts'
 import { ONLY, ONLY_PATTERN } from '../text/only.ts'
@@ -227,6 +228,16 @@ export const price: Kind<string> = validatedBy(parsePrice, PRICE, 'AMOUNT')
 
 /** GPU power limits that apply while a job is running. */
 export const powerLimits = validatedBy(parsePowerLimits, POWER_LIMITS, 'WATTS')
+
+/** A port, which stays a number, or an address with a port. */
+export const metricsAddress: Kind<number | string> = {
+  schema: z
+    .union([integer(1, 65_535).schema, z.string().trim()])
+    .refine((value) => parseMetricsAddress(value) !== undefined),
+  accepted: 'a port on loopback like 9464, :9464 for all addresses, or one address like 10.0.0.5:9464',
+  placeholder: '[ADDRESS:]PORT',
+  write: String
+}
 
 /** UDP ports for the WireGuard devices of jobs, one port for each job. */
 export interface PortRange {

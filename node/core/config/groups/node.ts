@@ -25,11 +25,11 @@ export const node = {
     description:
       'Collect Prometheus metrics for the node, libp2p and GossipSub, served at GET /v1/metrics on the API socket'
   }),
-  metricsPort: optional<number>({
-    kind: kinds.integer(1, 65_535, 'PORT'),
+  metricsPort: optional<number | string>({
+    kind: kinds.metricsAddress,
     defaultText: 'none',
     description:
-      'TCP port for /metrics and the health checks /livez and /readyz, on all addresses and without authentication; implies `--metrics`'
+      'TCP port for /metrics and the health checks /livez and /readyz, without authentication: 9464 listens on loopback, and :9464 on all addresses; implies `--metrics`'
   }),
   logLevel: setting<'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent'>({
     kind: kinds.oneOf(['trace', 'debug', 'info', 'warn', 'error', 'silent']),
