@@ -74,11 +74,11 @@ cache:
 podCidrs: []
 
 networkPolicy:
-  # Recommended, but untested in a cluster. Keeps providers and their jobs from Services, private networks and cloud metadata.
-  enabled: false
+  # Keeps providers and their jobs from Services, private networks and cloud metadata. Its enforcement is untested.
+  enabled: true
   # Public IPv4 ranges to block too, such as those of your nodes and API server.
   blockedCidrs: []
-  # Egress rules for what providers need at private addresses, such as your own node, a proxy or a package mirror.
+  # Egress rules for what providers need at private addresses, such as a proxy or a package mirror. Swarm's default ports are open.
   extraEgress: []
 
 metrics:

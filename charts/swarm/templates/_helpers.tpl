@@ -14,6 +14,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 {{- end }}
 
+{{/* Empty if it is turned off. An upgrade with --reuse-values may lack the value. */}}
+{{- define "swarm.hasNetworkPolicy" -}}
+{{- if dig "enabled" true (.Values.networkPolicy | default dict) }}true{{ end }}
+{{- end }}
+
 {{/* One provider's GPUs, in the grammar of --claim-gpus. */}}
 {{- define "swarm.gpus" -}}
 {{- with .Values.gpus }}

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { BlockList } from 'node:net'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import ava from 'ava'
 import { parse, parseAllDocuments } from 'yaml'
+import { resolveConfig } from '../../../node/core/config/index.ts'
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import { output } from '../../rootless/command.ts'
 import { CLONE } from '../../rootless/site.ts'
@@ -26,7 +28,7 @@ const helm = (command: string, values: string, ...flags: string[]) =>
 
 test('[needs helm] the chart passes `helm lint`, and has the documented alert rules', async (t) => {
   for (const values of [
-    'metrics.podMonitor=true,pool.persistent=true,networkPolicy.enabled=true',
+    'metrics.podMonitor=true,pool.persistent=true',
     'pool.enabled=false,sandbox=full,cache.persistent=true,gpus.count=0'
   ])
     await helm('lint', values, '--strict')
@@ -59,19 +61,19 @@ test('[needs helm] node labels, quantities, numbers and booleans reach the node 
   t.regex(text, /"A"\s+value: "false"\s+- name: "B"\s+value: "0"\s+- name: "C"\s+value: "2000000"/)
 })
 
-test('[needs helm] an installation has no NetworkPolicy, and recommends it as untested', async (t) => {
+test('[needs helm] an installation has a NetworkPolicy, and warns if it is turned off', async (t) => {
   // The second is what `--reuse-values` makes of an older release.
-  for (const values of ['providers=1', 'networkPolicy=null']) {
-    const text = await helm('install lab', values, '--dry-run=client')
-    t.notRegex(text, /kind: NetworkPolicy/)
-    t.regex(text, /Recommended: --set networkPolicy.enabled=true.*untested/)
-  }
+  for (const values of ['providers=1', 'networkPolicy=null'])
+    t.regex(await helm('install lab', values, '--dry-run=client'), /kind: NetworkPolicy/)
+  const text = await helm('install lab', 'networkPolicy.enabled=false', '--dry-run=client')
+  t.notRegex(text, /kind: NetworkPolicy/)
+  t.regex(text, /WARNING: jobs can reach the cluster's Services/)
 })
 
 test('[needs helm] the NetworkPolicy selects providers, and excludes the cluster and cloud metadata', async (t) => {
   const text = await helm(
     'template',
-    'networkPolicy.enabled=true,podCidrs={11.0.0.0/16,fd00::/64},networkPolicy.blockedCidrs={203.0.113.0/24},networkPolicy.extraEgress[0].ports[0].port=3128'
+    'podCidrs={11.0.0.0/16,fd00::/64},networkPolicy.blockedCidrs={203.0.113.0/24},networkPolicy.extraEgress[0].ports[0].port=3128'
   )
   const specOf = (kind: string): unknown =>
     parseAllDocuments(text)
@@ -79,7 +81,7 @@ test('[needs helm] the NetworkPolicy selects providers, and excludes the cluster
       .find((object) => object?.kind === kind)?.spec
   const { podSelector, egress } = specOf('NetworkPolicy') as {
     podSelector: { matchLabels: object }
-    egress: Array<{ to?: Array<{ ipBlock?: { except: string[] } }> }>
+    egress: Array<{ to?: Array<{ ipBlock?: { except: string[] } }>; ports?: object[] }>
   }
   t.like(specOf('StatefulSet'), { template: { metadata: { labels: podSelector.matchLabels } } })
   t.like(podSelector.matchLabels, { 'app.kubernetes.io/component': 'provider' })
@@ -89,5 +91,17 @@ test('[needs helm] the NetworkPolicy selects providers, and excludes the cluster
   for (const address of ['10.96.0.1', '172.20.0.1', '169.254.169.254', '100.100.100.200', '11.0.0.1', '203.0.113.1'])
     t.true(blocked.check(address), address)
   t.false(blocked.check('198.51.100.1'))
+  const { meshPorts, listen } = resolveConfig({}).config
+  const openEverywhere = egress.flatMap(({ to, ports = [] }) => (to === undefined ? ports : []))
+  for (const protocol of ['TCP', 'UDP'])
+    for (const ports of [
+      { port: 53 },
+      { port: Number(listen[0]?.split('/').at(-1)) },
+      { port: meshPorts.first, endPort: meshPorts.last }
+    ])
+      t.true(
+        openEverywhere.some((rule) => isDeepStrictEqual(rule, { ...ports, protocol })),
+        `${protocol} ${ports.port}`
+      )
   t.like(egress.at(-1), { ports: [{ port: 3128 }] })
 })
