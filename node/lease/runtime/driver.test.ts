@@ -26,6 +26,17 @@ test('variables that could break Ray or run code in it reach actors through the 
   t.truthy(SECRET && LR)
 })
 
+test('a secret stays out of the job config, which Ray logs, even if its name begins like a setting', (t) => {
+  const secrets = { SSL_KEY_PASSWORD: 'a', GRPC_API_TOKEN: 'b', LD_SDK_KEY: 'c', PYTHONANYWHERE_SECRET: 'd' }
+  const settings = { SSL_CERT_FILE: '/work/ca.pem', RAY_TLS_SERVER_KEY: '/work/key.pem' }
+  const env = { ...secrets, ...settings }
+  const inherited = rayInheritableVariables(env)
+  const spec = driverSpec({ argv: ['x'], env, headAddress: '100.64.255.1', logFile: '/l' }, {}, inherited)
+  t.deepEqual(inherited, secrets)
+  t.like(spec.env, env)
+  t.deepEqual(JSON.parse(spec.env['RAY_JOB_CONFIG_JSON_ENV_VAR'] ?? ''), { runtime_env: { env_vars: settings } })
+})
+
 test('without a cluster, nothing tells `ray.init` to look for one', (t) => {
   const options = { argv: ['python'], env: { A: '1' }, headAddress: '100.64.255.1', logFile: '/log' }
   const { env } = driverSpec({ ...options, withoutCluster: true }, {}, {})

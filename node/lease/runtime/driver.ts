@@ -227,22 +227,28 @@ function withRootPrefix(arg: string, root: string): string {
 /**
  * Variables that must not reach Ray's own processes, because they could break them or make them run the job's code
  * before the job starts. The program and its actors still get them through the job config, which Ray also writes to its
- * logs on the members' disks. So secrets must not use these names, as the documentation warns.
+ * logs on the members' disks.
  */
 const UNSAFE_FOR_RAY_VARIABLES =
   /^(PYTHON|LD_|RAY_|GRPC_|OPENSSL|SSL_|GCONV|GLIBC|MALLOC|LC_|CUDA_|NVIDIA_(VISIBLE|DRIVER|REQUIRE)_|(SWARM_API|SWARM_OUTPUT|SWARM_STORAGE|HOME|PATH|TMPDIR|LANG|ENV|BASH_ENV|LOCPATH|NLSPATH|USER|LOGNAME)$)/
 
+/** Names such as `SSL_KEY_PASSWORD` and `LD_SDK_KEY` configure none of Ray's libraries, and must stay out of its logs. */
+const SECRET_VARIABLES = /^(?!RAY_).*_(KEY|TOKEN|SECRET|PASS|PASSWORD|PASSPHRASE)$/
+
+function isSafeForRay(name: string): boolean {
+  return SECRET_VARIABLES.test(name) || !UNSAFE_FOR_RAY_VARIABLES.test(name)
+}
+
 /** Returns the job variables that are safe to start Ray's own processes with, so that every worker inherits them. */
 export function rayInheritableVariables(env: Record<string, string>): Record<string, string> {
   // What `ray job submit` starts has no job config, and in place its files are results only in the user's home.
-  const isSafe = (name: string): boolean =>
-    name === 'HOME' ? PROJECT_VARIABLE in env : !UNSAFE_FOR_RAY_VARIABLES.test(name)
+  const isSafe = (name: string): boolean => (name === 'HOME' ? PROJECT_VARIABLE in env : isSafeForRay(name))
   return Object.fromEntries(Object.entries(env).filter(([name]) => isSafe(name)))
 }
 
 /** Whether none of a job's variables can make Python run the job's code at startup. */
 export function isStartupSafeEnv(env: Record<string, string>): boolean {
-  return !Object.keys(env).some((name) => UNSAFE_FOR_RAY_VARIABLES.test(name))
+  return Object.keys(env).every(isSafeForRay)
 }
 
 /** Watches a started program until it ends, and bounds the disk space of its log. */
