@@ -57,6 +57,8 @@ export interface ProviderSettings extends ChargeSettings {
   egress?: Egress
   /** Whether this provider builds the environment that a job's requirements file describes. Default: false. */
   builds?: boolean
+  /** Whether its package index needs the owner's login. It then builds no environments for strangers. Default: false. */
+  hasPrivateIndex?: boolean
   /** Package indexes that jobs may choose (`protocol/fit/indexes.ts`). Default: none. */
   indexes?: string[]
   /** Digests of requirements files whose environment is already built here. Default: none. */

@@ -65,7 +65,7 @@ export const ProviderSettingsSchema: z.ZodType<ProviderSettings> = z.object({
   chargeFriends: z.boolean().optional(),
   maxOrphanMs: z.number().optional(),
   strangersPart: z.number().optional(),
-  ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
+  ...all(z.boolean().optional(), 'attach', 'builds', 'hasPrivateIndex', 'leaving'),
   powerLimit: z.string().optional(),
   ...all(Count.optional(), 'imageMib', 'dataMib', 'buildMs', 'relays', 'leasesEndAt', 'exitsAt', 'offeredAgainAt'),
   versions: VersionsSchema,

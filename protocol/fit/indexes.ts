@@ -59,3 +59,6 @@ export function forbiddenIndex(needs: IndexNeeds, entries: readonly string[]): M
 function withoutSlash(url: string): string {
   return url.replace(/\/$/, '')
 }
+
+/** What a provider has, in its refusal of a stranger's requirements. */
+export const PRIVATE_INDEX = 'a private index'

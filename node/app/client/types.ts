@@ -1742,6 +1742,7 @@ export interface ProviderState {
     strangersPart?: number | undefined
     attach?: boolean | undefined
     builds?: boolean | undefined
+    hasPrivateIndex?: boolean | undefined
     leaving?: boolean | undefined
     powerLimit?: string | undefined
     imageMib?: number | undefined

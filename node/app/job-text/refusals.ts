@@ -2,6 +2,7 @@
 import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { SHARED_FOR_TRUSTED } from '../../../protocol/fit/features.ts'
+import { PRIVATE_INDEX } from '../../../protocol/fit/indexes.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
 import { ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
@@ -58,8 +59,10 @@ const EXPLANATIONS: Record<
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
     'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache',
-  [RefusalCode.environment]: () =>
-    'does not install requirements, or not from the index they specify; use --requirements none, or remove the index line',
+  [RefusalCode.environment]: (_, { have }) =>
+    have === PRIVATE_INDEX
+      ? 'installs requirements only for friends, because its package index is private; ask its owner for an invitation, or use --requirements none'
+      : 'does not install requirements, or not from the index they specify; use --requirements none, or remove the index line',
   [RefusalCode.hub]: () => 'does not download from model hubs; download the model and pass its directory with --data',
   [RefusalCode.feature]: (_, { asked, have }) =>
     (have === SHARED_FOR_TRUSTED ? MISSING_FEATURES[have] : ownValue(MISSING_FEATURES, asked)) ??

@@ -161,6 +161,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
         options.info()?.isRunning === true && !setup.isPending
           ? undefined
           : options.layers?.indexAccess(parts.environment.indexes),
+      isStranger: () => options.info()?.isStranger !== false,
       signal: signals.ended,
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })

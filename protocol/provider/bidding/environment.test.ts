@@ -27,6 +27,21 @@ test('a provider that builds no environments refuses the offer; one that does bi
   t.is(plain[0]?.body.startWaitMs, 0, 'a job without requirements does not wait')
 })
 
+const PRIVATE_INDEX_CASES = [
+  { who: 'a stranger', answer: 'a private index' },
+  { who: 'a stranger without requirements', needs: NEEDS, answer: 'bid' },
+  { who: 'a friend', friends: [REQUESTER], answer: 'bid' },
+  { who: 'a member of a private network', isPrivate: true, answer: 'bid' }
+]
+
+for (const { who, needs = asked, friends = [], isPrivate = false, answer } of PRIVATE_INDEX_CASES)
+  test(`a provider with a private package index answers ${who} with "${answer}"`, (t) => {
+    const bench = new Bench(undefined, { ...builder, allow: ['*'], friends, hasPrivateIndex: true })
+    bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate })
+    bench.hear(REQUESTER, { ...offer, needs })
+    t.is(bench.sent('bid').length > 0 ? 'bid' : bench.sent('refusal')[0]?.body.have, answer)
+  })
+
 test('an Award is refused for the same reason, and a Commit with another file than its Award is refused', (t) => {
   const refused = new Bench().hear(REQUESTER, {
     type: 'award',

@@ -5,6 +5,7 @@ import { jobIdOf } from '../../job-id.ts'
 import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { Feature, featureMismatch, needsSplit, SHARED_FOR_TRUSTED } from '../../fit/features.ts'
+import { PRIVATE_INDEX } from '../../fit/indexes.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { isolationMismatch } from '../../fit/isolation.ts'
@@ -288,7 +289,10 @@ function fitProblem(
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
   return (
-    needsProblem(settings, needs) ?? sharingProblem(transition, from, needs) ?? chargeProblem(transition, from, needs)
+    needsProblem(settings, needs) ??
+    sharingProblem(transition, from, needs) ??
+    privateIndexProblem(transition, from, needs) ??
+    chargeProblem(transition, from, needs)
   )
 }
 
@@ -371,6 +375,13 @@ function sharingProblem(transition: Transition, from: PeerId, { features }: Requ
     return undefined
   if (isOwnerOrFriend(transition, from) || knowsRequester(transition, from)) return undefined
   return mismatch(RefusalCode.feature, 'features', Feature.shared, SHARED_FOR_TRUSTED)
+}
+
+/** The job could install, and so read, any package that the owner's login opens. */
+function privateIndexProblem(transition: Transition, from: PeerId, needs: Requirements): RefusalReason | undefined {
+  if (needs.requirements === '' || transition.state.live.settings?.hasPrivateIndex !== true) return undefined
+  if (isTrusted(transition, { requester: from })) return undefined
+  return mismatch(RefusalCode.environment, 'requirements', 'an environment', PRIVATE_INDEX)
 }
 
 /** Returns a refusal if an archive of this size exceeds the limit or does not fit on the disk. */

@@ -169,6 +169,8 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
   if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
   const otherPythons = settings.versions.pythons?.join(', ') ?? ''
+  const exceptStrangers =
+    settings.hasPrivateIndex === true ? ", except strangers' (your package index has a login)" : ''
   return {
     ...pool,
     offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})${provider.pool === undefined ? '' : ' per provider'}`,
@@ -184,7 +186,7 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
     ...sandboxFields(provider),
     environments:
       settings.builds === true
-        ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
+        ? `built for jobs with requirements${exceptStrangers}; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
     images: provider.pool === undefined ? imagesText(provider) : '',
     'data hosts': plain(dataHostsText(provider.dataHosts)),

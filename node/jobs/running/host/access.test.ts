@@ -88,3 +88,16 @@ test('a lease saves checkpoints, deletes its data or defers Ray only if its job 
     t.is(leaseInfo(peer, 'job/2', alice), undefined)
   }
 })
+
+test("a lease is a stranger's unless its requester is the owner, a friend or a member", (t) => {
+  const { state } = running()
+  const { requester } = state.table.leases[`${JOB}/1`]!
+  const isStranger = (self: string, friends: string[], isPrivate: boolean): boolean | undefined => {
+    const live = { settings: { allow: ['*'], friends }, isPrivate }
+    return leaseInfo({ provider: { ...state, live } } as unknown as PeerState, `${JOB}/1`, self)?.isStranger
+  }
+  t.true(isStranger(alice, [], false))
+  t.false(isStranger(requester, [], false))
+  t.false(isStranger(alice, [requester], false))
+  t.false(isStranger(alice, [], true))
+})

@@ -12,6 +12,7 @@ import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
 import { addsWorkers, replacementNumber, survivesLosses } from '../../../../protocol/messages/roster.ts'
+import { trustTierOf } from '../../../../protocol/provider/bidding/fair-share.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
 import { gpusByRank } from '../../../../protocol/fit/total.ts'
 
@@ -80,6 +81,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   const isAdded = replacement > 0 && addsWorkers(needs)
   return {
     requester,
+    isStranger: trustTierOf(state.provider.live, self, requester) === undefined,
     driver: commit?.driver,
     members: commit?.members.map(({ peer }) => peer),
     architectures: commit?.members.map(({ grant }) => grant.body.versions.arch),

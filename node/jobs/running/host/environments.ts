@@ -15,7 +15,10 @@ const GIB = 2 ** 30
 const DEBOUNCE_MS = 100
 
 /** The provider's settings that depend on its environments. */
-export type EnvironmentSettings = Pick<ProviderSettings, 'builds' | 'indexes' | 'environments' | 'buildMs' | 'reusable'>
+export type EnvironmentSettings = Pick<
+  ProviderSettings,
+  'builds' | 'hasPrivateIndex' | 'indexes' | 'environments' | 'buildMs' | 'reusable'
+>
 
 /** The environments of a provider that builds them. */
 export interface Environments {
@@ -59,6 +62,15 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
       indexes.splice(0, indexes.length, ...config.packageIndexes)
       notify()
     })
+  let hasPrivateIndex = false
+  // This only saves strangers an attempt: each lease checks for itself, and reports a broken pip.conf.
+  void layers.hasPrivateIndex().then(
+    (isPrivate) => {
+      hasPrivateIndex = isPrivate
+      if (isPrivate) notify()
+    },
+    () => {}
+  )
   const watcher = watchFolders([dir, join(dir, 'requirements')], () => notify())
   return {
     layers,
@@ -67,6 +79,7 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
       const reusable = await layers.reusable()
       return {
         builds: true,
+        ...(hasPrivateIndex && { hasPrivateIndex }),
         indexes: [...indexes],
         environments,
         reusable,

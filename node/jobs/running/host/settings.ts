@@ -25,6 +25,7 @@ export type HostingChange = Pick<
   | 'together'
   | 'withoutNccl'
   | 'builds'
+  | 'hasPrivateIndex'
   | 'indexes'
   | 'environments'
   | 'buildMs'

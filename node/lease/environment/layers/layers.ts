@@ -16,7 +16,7 @@ import { Bytecode } from './bytecode.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { withIndexName } from '../packages/explain.ts'
-import { withIndexes } from '../packages/indexes.ts'
+import { hasIndexLogin, withIndexes } from '../packages/indexes.ts'
 import { buildLayer, type LayerRequest } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
 import { digestOfText, layersFolder, layerTag } from '../layer-names.ts'
@@ -128,6 +128,11 @@ export class Layers {
   /** Names the index in the error of a build, if one of the job's was unreachable. */
   withIndexName(error: unknown, needs: IndexNeeds): unknown {
     return withIndexName(error, needs, this.#options.indexes ?? [])
+  }
+
+  /** Whether the owner's login opens the index. Its packages are then also in the caches, so strangers get neither. */
+  async hasPrivateIndex(): Promise<boolean> {
+    return hasIndexLogin(await this.#options.settings())
   }
 
   /** What a job with these indexes may download through the job API. */

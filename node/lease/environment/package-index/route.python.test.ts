@@ -21,12 +21,14 @@ function folder(t: ExecutionContext): string {
   return dir
 }
 
-async function open(t: ExecutionContext, env?: Record<string, string>, maxBytes = Infinity) {
+async function open(t: ExecutionContext, env?: Record<string, string>, maxBytes = Infinity, isStranger = false) {
   const { jobApi, url } = await openJobApi(t)
   const over = new AbortController()
   t.teardown(() => over.abort())
   const access = env && { settings: async () => ({ env, readOnly: [] }), maxBytes }
-  jobApi.add(new PackageIndex({ access: () => access, signal: over.signal, onError: () => {} }))
+  jobApi.add(
+    new PackageIndex({ access: () => access, isStranger: () => isStranger, signal: over.signal, onError: () => {} })
+  )
   const get = async (path = '/pypi/simple/a/', accept = SIMPLE_JSON_TYPE) =>
     await fetch(url + path, { headers: { accept } })
   return { url, get, files: async () => ((await (await get()).json()) as { files: ListedFile[] }).files }
@@ -73,6 +75,18 @@ test('pages keep what the index says of files, and hide its address and credenti
   t.is((await fetch(url + path, { method: 'PUT' })).status, 405)
   const refused = await (await open(t, { PIP_INDEX_URL: index })).get()
   t.deepEqual(await refused.json(), { error: 'this provider cannot read its package index (HTTP 401)' })
+})
+
+test("a stranger's setup script reads an open index, and never one with the owner's login", async (t) => {
+  let requests = 0
+  const index = await serve(t, (_, response) => {
+    requests += 1
+    response.end(LINK)
+  })
+  const { get } = await open(t, { PIP_INDEX_URL: index.replace('//', '//me:secret@') }, Infinity, true)
+  for (const path of ['/pypi/simple/a/', '/pypi/files/a/any/a-1.tar.gz']) t.is((await get(path)).status, 403)
+  t.is(requests, 0)
+  t.like(await (await open(t, { PIP_INDEX_URL: index }, Infinity, true)).files(), [{ filename: 'a-1.tar.gz' }])
 })
 
 test("the owner's consent, no-index, proxy and limit hold", async (t) => {

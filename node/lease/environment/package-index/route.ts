@@ -10,6 +10,7 @@ import { parseRange } from '../../../files/job-api/range.ts'
 import { JobApiRefusal, type JobApiRoute, pathOf, sendPart } from '../../../files/job-api/route.ts'
 import { release, STALLED } from '../../../files/web/web-client.ts'
 import { Semaphore } from '../../../core/semaphore.ts'
+import { hasIndexLogin, PRIVATE_INDEX_REFUSAL } from '../packages/indexes.ts'
 import type { PipSettings } from '../packages/pip-settings.ts'
 import { normalName } from '../packages/requirements.ts'
 import { htmlPage, SIMPLE_JSON_TYPE, jsonPage, type ListedFile } from './pages.ts'
@@ -33,6 +34,8 @@ export interface IndexAccess {
 export interface PackageIndexOptions {
   /** Undefined if the owner allows no environments, or the program has started. */
   access: () => IndexAccess | undefined
+  /** A stranger's job gets nothing from an index that needs the owner's login. */
+  isStranger?: () => boolean
   /** Closes the index. */
   signal: AbortSignal
   /** Receives error details that the job must not see, since they can contain URLs. */
@@ -94,6 +97,8 @@ export class PackageIndex implements JobApiRoute {
     if (cached !== undefined) return cached
     if (this.#upstreams === undefined) {
       const { env } = await settings()
+      if (this.#options.isStranger?.() === true && hasIndexLogin({ env }))
+        throw new JobApiRefusal(403, PRIVATE_INDEX_REFUSAL)
       this.#upstreams ??= upstreamsOf(env)
     }
     if (!(await this.#pageSlots.acquire(1, PAGE_WAIT_MS, signal)))

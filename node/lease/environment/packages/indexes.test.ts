@@ -1,6 +1,6 @@
 import test from 'ava'
 import { LayerErrorCode } from '../errors.ts'
-import { cudaOfIndex, hasOwnIndex, takeIndexes, withIndexes } from './indexes.ts'
+import { cudaOfIndex, hasIndexLogin, hasOwnIndex, takeIndexes, withIndexes } from './indexes.ts'
 import type { PipHost } from './pip.ts'
 import { parseRequirements } from './requirements.ts'
 
@@ -55,4 +55,20 @@ test('a mirror in pip’s settings counts as the owner’s own index, and extra 
   t.true(hasOwnIndex({ env: { PIP_INDEX_URL: 'https://mirror.example/simple' } }))
   t.true(hasOwnIndex({ env: { PIP_NO_INDEX: '1' } }))
   t.false(hasOwnIndex({ env: { PIP_EXTRA_INDEX_URL: 'file:///opt/own' } }))
+})
+
+test("an index is private if pip logs in to it, and a mirror or a proxy's password does not make it so", (t) => {
+  const withLogin: Array<Record<string, string>> = [
+    { PIP_INDEX_URL: 'https://anna:secret@pypi.example/simple' },
+    { PIP_EXTRA_INDEX_URL: `${CU130} https://token@pypi.example/simple` },
+    { PIP_FIND_LINKS: 'https://wheels.example/?signature=abc' },
+    { PIP_CLIENT_CERT: '/etc/anna.pem' }
+  ]
+  const withoutLogin: Array<Record<string, string>> = [
+    {},
+    { PIP_INDEX_URL: 'https://mirror.example/@lab/simple', PIP_FIND_LINKS: '/srv/wheels' },
+    { PIP_PROXY: 'http://anna:secret@proxy.example:3128' }
+  ]
+  for (const env of withLogin) t.true(hasIndexLogin({ env }), JSON.stringify(env))
+  for (const env of withoutLogin) t.false(hasIndexLogin({ env }), JSON.stringify(env))
 })

@@ -59,6 +59,20 @@ export function hasOwnIndex({ env }: Pick<PipSettings, 'env'>): boolean {
   return env['PIP_INDEX_URL'] !== undefined || env['PIP_NO_INDEX'] !== undefined
 }
 
+export const PRIVATE_INDEX_REFUSAL = "this provider's package index is private, and serves only its owner's friends"
+
+/** Whether pip logs in to an index as the owner: with a password or token in its URL, or a client certificate. */
+export function hasIndexLogin({ env }: Pick<PipSettings, 'env'>): boolean {
+  const locations = ['PIP_INDEX_URL', 'PIP_EXTRA_INDEX_URL', 'PIP_FIND_LINKS'].flatMap(
+    (name) => env[name]?.split(' ') ?? []
+  )
+  const urls = locations.flatMap((location) => URL.parse(location) ?? [])
+  return (
+    Boolean(env['PIP_CLIENT_CERT']) ||
+    urls.some(({ username, password, search }) => username + password + search !== '')
+  )
+}
+
 /**
  * Returns a copy of `host` whose pip and uv also use the job's indexes.
  * @param allowed the indexes that the owner allows

@@ -47,6 +47,8 @@ export interface LeaseInfo {
   /** Whether all members can build source packages. */
   buildsSources?: boolean | undefined
   requester: PeerId
+  /** Whether the requester is neither the owner, a friend, nor a member of this private network. */
+  isStranger?: boolean
   /** The job's lead. */
   driver: PeerId | undefined
   /** All members, this one included. Undefined before the Commit. */

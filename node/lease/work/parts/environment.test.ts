@@ -19,6 +19,7 @@ async function testEnvironment(
     built?: string
     pinned?: string
     path?: string
+    hasPrivateIndex?: boolean
   } = {}
 ) {
   const folder = await mkdtemp(join(tmpdir(), 'swarm-lease-environment-'))
@@ -37,6 +38,8 @@ async function testEnvironment(
       done.push(`use ${lock}${isForeign ? ' of another' : ''}`)
       return { path: overrides.path ?? '/layers/x', wasBuilt: true, release: async () => void done.push('release') }
     },
+    withIndexName: (error: unknown) => error,
+    hasPrivateIndex: async () => overrides.hasPrivateIndex,
     compile: async () => void done.push('compile')
   } as unknown as Layers
   const environment = new LeaseEnvironment({
@@ -70,6 +73,20 @@ test('a job without requirements gets a venv without waiting for a build', async
   await environment.ready
   t.deepEqual(done, ['attach no layer /env'])
   await environment.release()
+})
+
+test('with a private index, a stranger gets no environment, not even a cached one', async (t) => {
+  const lease = async (isStranger: boolean, hasPrivateIndex: boolean) => {
+    const info = () => ({ requester: 'asker', driver: 'me', requirements, isStranger })
+    return await testEnvironment(t, { info, hasPrivateIndex, recent: 'cached' })
+  }
+  const refused = await lease(true, true)
+  await t.throwsAsync(refused.environment.begin(), { message: /package index is private/ })
+  t.deepEqual(refused.done, [])
+  for (const { environment, done } of [await lease(false, true), await lease(true, false)]) {
+    await environment.begin()
+    t.true(done.includes('attach /layers/x /env'))
+  }
 })
 
 test('the attempt is told that an environment is being made, and not if there is none to make', async (t) => {

@@ -22,6 +22,7 @@ import { projectDigest, optionalRequirementsIn } from '../../environment/package
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { PRIVATE_INDEX_REFUSAL } from '../../environment/packages/indexes.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import type { LeaseContext } from './context.ts'
 import type { OtherPython } from './python.ts'
@@ -175,6 +176,8 @@ export class LeaseEnvironment {
       return await this.#attach({})
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
+    if (info()?.isStranger === true && (await layers.hasPrivateIndex()))
+      throw new LayerError(LayerErrorCode.failed, PRIVATE_INDEX_REFUSAL)
     const { text, isForeign, ...initial } = await this.#findLock(layers, requirements, driver)
     const { indexes } = this
     const packagesDigest = this.#packagesId(requirements)
