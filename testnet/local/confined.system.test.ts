@@ -128,6 +128,28 @@ it(`${TITLE} a job runs in an image, and the next one finds its volume`, async (
   await stage.checkHistory(t)
 })
 
+const WEB_SERVER = `
+import http.server
+server = http.server.HTTPServer(('127.0.0.1', 8000), http.server.SimpleHTTPRequestHandler)
+print('listening', flush=True)
+server.serve_forever()
+`
+
+it(`${TITLE} a forwarded port serves root and the user of sudo, and no other user`, async (t) => {
+  const { requester } = stage
+  const job = await stage.submit(requester, WEB_SERVER)
+  await stage.waitForProgram(requester, job)
+  const forward = stage.start(requester, ['job', 'forward', job, '8000'], undefined, { SUDO_UID: '4001' })
+  await forward.waitFor('stdout', /127\.0\.0\.1:8000 →/)
+  const script = `exec 3<>/dev/tcp/127.0.0.1/8000 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3`
+  const getAs = (uid: number) => at(requester, 'setpriv', `--reuid=${uid}`, 'bash', '-c', script)
+  for (const uid of [0, 4001]) t.regex(await getAs(uid), /200 OK/)
+  await t.throwsAsync(getAs(4002))
+  await forward.waitFor('stderr', /refused a connection from another user \(uid 4002\)/)
+  await stage.swarm(requester, 'job', 'stop', job)
+  await forward.ended
+})
+
 it(`${TITLE} a notification that could not be sent is refused with its job`, async (t) => {
   const program = join(stage.folder(''), 'main.py')
   chmodSync(program, 0o755)
