@@ -1,16 +1,18 @@
 /** The file in a cluster's shared home through which providers find the relay on the login node. */
-import { createHmac } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { homeFolder } from '../../core/disk/user-folders.ts'
+import type { StreamKey } from '../streams/tls.ts'
 
 const RelaySchema = z.object({
   host: z.string(),
   pid: z.number(),
   addresses: z.array(z.union([z.ipv4(), z.ipv6()])),
   port: z.int().min(1).max(65_535),
-  /** Regenerated at each start, because another user can take the port of a relay that has exited. */
+  /** The pre-shared key of TLS. Regenerated at each start, like the password. */
+  key: z.hex(),
+  /** Keeps other users of a compute node out of its provider's end of the relay. A package's build script may see it. */
   password: z.hex()
 })
 export type Relay = z.infer<typeof RelaySchema>
@@ -30,12 +32,6 @@ export async function readRelay(file: string): Promise<Relay | undefined> {
   }
 }
 
-export const PROOF_HEADER = 'swarm-proof'
-
-/**
- * Authenticates the relay at one of its addresses. Some of them, such as that of Docker's bridge, reach a different
- * host when dialed from a compute node.
- */
-export function proofOf(password: string, address: string, challenge: string): string {
-  return createHmac('sha256', password).update(`${address} ${challenge}`).digest('hex')
+export function tlsKeyOf({ key }: Pick<Relay, 'key'>): StreamKey {
+  return { identity: 'swarm-login-relay', psk: Buffer.from(key, 'hex') }
 }

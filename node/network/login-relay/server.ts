@@ -1,18 +1,19 @@
-/** The relay on a cluster's login node: an HTTP proxy that accepts only CONNECT, and only with its password. */
+/** The relay on a cluster's login node: an HTTP proxy inside TLS that accepts only CONNECT, and only with its password. */
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http'
-import { type AddressInfo, connect, isIP, type LookupFunction, type Socket } from 'node:net'
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { RELAY_USER } from '../../core/login-relay-url.ts'
 import { splice } from '../../machine/privileged/network/splice.ts'
 import { ipKind } from '../ip-kinds.ts'
-import { PROOF_HEADER, proofOf, type Relay } from './file.ts'
+import { type Acceptor, listenTls } from '../streams/tls.ts'
+import { type Relay, tlsKeyOf } from './file.ts'
 
 /** Timeout for the CONNECT request, and for dialing its target. */
 const CONNECT_TIMEOUT_MS = 20_000
-/** Detects compute nodes that lost power without closing their connections. */
+/** Detects hosts that lost power without closing their connections. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 }
 /** Limit on unauthenticated connections per host. */
 const MAX_UNAUTHENTICATED = 256
@@ -34,6 +35,7 @@ export async function serveRelay({
   port = 0,
   mayReach = isRoutable
 }: RelayServerOptions): Promise<{ relay: Relay } & Disposable> {
+  const key = randomBytes(32).toString('hex')
   const password = randomBytes(24).toString('hex')
   const expectedAuthHash = hash('sha256', `Basic ${btoa(`${RELAY_USER}:${password}`)}`, 'buffer')
   const sockets = new Set<Socket>()
@@ -47,9 +49,8 @@ export async function serveRelay({
     return socket.on('error', () => {}).once('close', () => sockets.delete(socket))
   }
 
-  const server = createServer(KEEP_ALIVE, ({ url = '', socket }, response) => {
-    const proof = proofOf(password, (socket.localAddress ?? '').replace(/^::ffff:/, ''), url)
-    response.writeHead(405, { [PROOF_HEADER]: proof, allow: 'CONNECT', connection: 'close' }).end()
+  const server = createServer((_, response) => {
+    response.writeHead(405, { allow: 'CONNECT', connection: 'close' }).end()
   })
   server.on('connection', (socket) => {
     track(socket).once('close', () => clearAuthTimer(socket))
@@ -71,19 +72,19 @@ export async function serveRelay({
       if (socket.destroyed) return void target.destroy()
       socket.write('HTTP/1.1 200 OK\r\n\r\n')
       track(target).write(head)
-      splice(socket, target)
+      splice(target, socket)
     })
   })
-  await once(server.listen(port, address), 'listening')
-  // An accept error, such as EMFILE, must not end established connections.
-  server.on('error', () => {})
-
-  const bound = server.address() as AddressInfo
+  const closed = new AbortController()
+  const acceptor: Acceptor = { key: tlsKeyOf({ key }), accept: (socket) => server.emit('connection', socket) }
+  const bound = await listenTls({ host: address, port, signal: closed.signal }, (identity) =>
+    identity === acceptor.key.identity && !closed.signal.aborted ? acceptor : undefined
+  )
   const addresses = ['::', '0.0.0.0'].includes(bound.address) ? ownAddresses() : [bound.address]
   return {
-    relay: { host: hostname(), pid: process.pid, addresses, port: bound.port, password },
+    relay: { host: hostname(), pid: process.pid, addresses, port: bound.port, key, password },
     [Symbol.dispose]() {
-      server.close()
+      closed.abort()
       for (const socket of sockets) socket.destroy()
     }
   }

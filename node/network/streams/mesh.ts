@@ -179,7 +179,10 @@ export class StreamMesh {
     const find = (identity: string): Link | undefined =>
       [...this.#pairs.values()].find(({ link }) => link.key.identity === identity)?.link
     // If the port is in use, peers fall back to libp2p.
-    this.#listening ??= listenTls(listenOptions, find).catch(() => {})
+    this.#listening ??= listenTls(listenOptions, find).then(
+      () => {},
+      () => {}
+    )
     return this.#listening
   }
 

@@ -4,7 +4,7 @@
  */
 import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
 import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
@@ -63,7 +63,7 @@ export async function dialTls({ address, port }: Endpoint, key: StreamKey, signa
 export async function listenTls(
   listenOptions: { host: string | undefined; port: number; signal: AbortSignal },
   findAcceptor: (identity: string) => Acceptor | undefined
-): Promise<void> {
+): Promise<AddressInfo> {
   const identities = new WeakMap<TLSSocket, string>()
   const handshakes = new Map<string | undefined, Map<number | undefined, Socket>>()
   const pskCallback = (socket: TLSSocket, identity: string): Buffer | null => {
@@ -90,6 +90,7 @@ export async function listenTls(
   await once(server.listen({ ...listenOptions, backlog: MAX_HANDSHAKES }), 'listening', {
     signal: listenOptions.signal
   })
+  return server.address() as AddressInfo
 }
 
 function configureSocket(socket: TLSSocket): TLSSocket {
