@@ -6,6 +6,8 @@ export interface Contacts {
   mine: readonly PeerId[]
   /** The name of the friend who owns each machine. */
   friends: Readonly<Record<PeerId, string>>
+  /** The machines and pools of friends' join tokens, each with the friend's name. Only the default rule allows them. */
+  friendsProviders?: Readonly<Record<PeerId, string>>
   /** In a managed network, the person of each machine as rules name her: `member:NAME`. */
   members?: Readonly<Record<PeerId, string>>
   /** Peers that get no jobs: those that are banned, and those whose join token was revoked. */

@@ -96,6 +96,8 @@ export interface AudienceRule {
    */
   names: string[]
   peers: PeerId[]
+  /** Set if the user has chosen no rule. */
+  isDefault?: true
 }
 
 /** A job's hardware and package requirements. */

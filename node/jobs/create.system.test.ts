@@ -92,6 +92,7 @@ async function folder(t: ExecutionContext): Promise<TestFolder> {
         listen: '/ip4/127.0.0.1/tcp/0',
         mdns: false,
         allow: '*',
+        only: 'anyone',
         ...(bootstrap === '' ? {} : { bootstrap }),
         ...flags
       }

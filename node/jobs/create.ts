@@ -38,6 +38,7 @@ import { ProjectNode } from './projects/project-node.ts'
 import { CHECK_IN_MS } from './tokens/check-in.ts'
 import { OwnTokens } from './tokens/own-tokens.ts'
 import { OwnerLink } from './tokens/owner-link.ts'
+import { ProviderListSender } from './tokens/provider-list.ts'
 import { TokenNode } from './tokens/token-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
@@ -60,7 +61,7 @@ import { UsageFollower } from './running/usage-follower.ts'
 import { writableByOthers } from '../core/store/folder-access.ts'
 import { TransferServer } from '../files/transfer/server.ts'
 import { isOwnerOnly } from '../core/state/recoveries.ts'
-import { reportDatasetRules } from './running/requester/dataset-guard.ts'
+import { reportAddedRules } from './running/requester/dataset-guard.ts'
 import { poolMaxOf } from './pool-listing.ts'
 import type { PoolAction } from '../../protocol/pool/types.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
@@ -331,6 +332,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       reporter,
       peerServices,
       people,
+      peopleStore,
       invited
     }),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
@@ -366,7 +368,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const limit = openMonthlyLimit({ config, isPrivate, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (component) => await component.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
-  reportDatasetRules(parts)
+  reportAddedRules({ ...parts, people })
   cleanup.defer(followRemovals({ ...parts, stateOf, report }))
   promises.reportOffenders()
   trust.refresh()
@@ -447,6 +449,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   mandates.start()
   tokens.start()
   teardown.defer(() => tokens.stop())
+  const providerList = new ProviderListSender({ own: ownTokens, people: peopleStore, p2p, client })
+  teardown.defer(() => providerList.stop())
   teardown.defer(async () => await ownerLink.stop())
   poolRole?.start(node)
   teardown.defer(async () => await poolRole?.stop())

@@ -317,6 +317,7 @@ export interface SwarmNode {
     | 'own'
     | 'setOwn'
     | 'only'
+    | 'defaultRule'
     | 'checkRule'
     | 'relationOf'
     | 'contacts'

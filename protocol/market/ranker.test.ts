@@ -1,7 +1,7 @@
 import test from 'ava'
 import { bidOf, needsOf, sha256, versions } from '../requester/_script.ts'
 import { chooseGroup } from './gang.ts'
-import { createCompletionRanker, transferMs } from './ranker.ts'
+import { createCompletionRanker, DEFAULT_MARKET_VIEW, transferMs } from './ranker.ts'
 
 const ranker = createCompletionRanker(sha256)
 const received = (peer: string, over: Parameters<typeof bidOf>[0] = {}) => ({ peer, bid: bidOf(over), atMonoMs: 0 })
@@ -34,6 +34,16 @@ test('ties are ordered by a hash of job and peer, the same each time and differe
   )
   t.deepEqual([...firsts].sort(), ['a', 'b', 'c', 'd'])
   t.deepEqual(order(bids), order([...bids].reverse()))
+})
+
+test('a friend wins an equal bid, but not against a cheaper stranger', (t) => {
+  const view = { ...DEFAULT_MARKET_VIEW, isTrusted: (peer: string) => peer === 'friend' }
+  const winners = (priceMicroPerGpuHour: number): Set<string | undefined> => {
+    const bids = [received('stranger', { priceMicroPerGpuHour }), received('friend', { priceMicroPerGpuHour: 2 })]
+    return new Set(Array.from({ length: 40 }, (_, i) => ranker.rank(bids, needsOf(), `j-${i}`, view)[0]?.peer))
+  }
+  t.deepEqual(winners(2), new Set(['friend']))
+  t.deepEqual(winners(1), new Set(['stranger']))
 })
 
 test('a gang has one minor version of Ray and of Python: the group wins whose slowest member is ready first', (t) => {

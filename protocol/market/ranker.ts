@@ -53,7 +53,7 @@ export interface MarketView {
   withinMs?: number | undefined
   /** The volumes that the job would get at a bidder. */
   volumesAt?: (row: ReceivedBid) => JobVolume[]
-  /** Whether a bidder is an own machine, a friend or a member. Only their word on how full they are counts. */
+  /** Whether a bidder is an own machine, a friend or a member. They win equal bids, and only their word on how full they are counts. */
   isTrusted?: (peer: PeerId) => boolean
   /** Whether the earliest of equal bids wins, because its provider is the nearest. */
   prefersNear?: boolean
@@ -77,7 +77,7 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
 
 /**
  * Ranks by expected completion (start wait + archive transfer + refilling the volumes that the provider lacks + run),
- * then by price, then by the fewest GPUs left, so that small jobs leave whole machines to large ones. A hash of job and
+ * then by price, then friends before strangers, then by the fewest GPUs left, so that small jobs leave whole machines to large ones. A hash of job and
  * peer spreads jobs over providers that are still equal.
  * @param estimateSpeed estimates how fast a provider runs a program, from earlier runs. Simulations in which all
  * providers are equally fast pass `() => EQUAL_SPEED`
@@ -105,9 +105,14 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
       const byHash = (a: ReceivedBid, b: ReceivedBid): number =>
         (tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1
       const arrivalMs = (row: ReceivedBid): number => (view.prefersNear === true ? row.atMonoMs : 0)
-      rows.sort((a, b) => byOrder(a, b) || gpusLeft(a) - gpusLeft(b) || arrivalMs(a) - arrivalMs(b) || byHash(a, b))
+      const isStranger = (row: ReceivedBid): boolean => view.isTrusted?.(row.peer) === false
+      const byTrust = (a: ReceivedBid, b: ReceivedBid): number => Number(isStranger(a)) - Number(isStranger(b))
+      rows.sort(
+        (a, b) =>
+          byOrder(a, b) || byTrust(a, b) || gpusLeft(a) - gpusLeft(b) || arrivalMs(a) - arrivalMs(b) || byHash(a, b)
+      )
       const mayExplore = !maySpanNodes(needs) && view.withinMs === undefined && view.prefer !== Preference.cheap
-      const explored = mayExplore ? exploreFirst(rows, needs) : rows
+      const explored = mayExplore ? exploreFirst(rows, needs, isStranger) : rows
       // Exploration is not worth refilling a volume.
       return explored[0] && rows[0] && refillMs(explored[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : explored
     }
@@ -140,7 +145,11 @@ function priceScale(bids: readonly ReceivedBid[]): (row: ReceivedBid) => number 
  * price. Otherwise a requester would stick with the first fast provider it found. Only for single-node jobs, because a
  * gang's speed says little about each member.
  */
-function exploreFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[] {
+function exploreFirst(
+  rows: RankedBid[],
+  { dataBytes }: Requirements,
+  isStranger: (row: RankedBid) => boolean
+): RankedBid[] {
   const isUnmeasured = ({ runMs, optimisticMs = runMs }: RankedBid): boolean => optimisticMs < runMs
   const [best] = rows
   const bestMeasured = rows.find((row) => !isUnmeasured(row))
@@ -155,6 +164,8 @@ function exploreFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid
   const [candidate = best] = rows
     .filter(({ priceMicroPerHour }) => priceMicroPerHour <= best.priceMicroPerHour)
     .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
+    // The hope for more speed does not take a job from a friend to a stranger.
+    .filter((row) => isStranger(best) || !isStranger(row))
     .sort((a, b) => optimisticSeconds(a) - optimisticSeconds(b))
   if (!isUnmeasured(candidate) || optimisticSeconds(candidate) >= optimisticSeconds(bestMeasured)) return rows
   // Copying the best bid's sort key makes the explored provider also win against groups with other versions.

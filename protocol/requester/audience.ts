@@ -9,9 +9,19 @@ import { ownValue } from '../own-value.ts'
 
 export const NO_CONTACTS: Contacts = Object.freeze({ mine: [], friends: {}, banned: [] })
 
-export function relationOf({ mine, friends }: Contacts, peer: PeerId): Relation {
-  if (mine.includes(peer)) return 'mine'
-  return Object.hasOwn(friends, peer) ? 'friend' : 'stranger'
+export function relationOf(contacts: Contacts, peer: PeerId): Relation {
+  if (contacts.mine.includes(peer)) return 'mine'
+  return friendOf(contacts, peer) === undefined ? 'stranger' : 'friend'
+}
+
+/** The name of the friend who owns this machine, or whose join token it has used. */
+export function friendOf({ friends, friendsProviders = {} }: Contacts, peer: PeerId): string | undefined {
+  return ownValue(friends, peer) ?? ownValue(friendsProviders, peer)
+}
+
+/** The rules that the user has chosen, which excludes the default. */
+export function chosenRules(rules: readonly AudienceRule[] = []): AudienceRule[] {
+  return rules.filter(({ isDefault }) => isDefault !== true)
 }
 
 /** Whether a name in a rule stands for the attested machines, which have proved their system image with a TPM quote. */
@@ -88,8 +98,8 @@ export function withPoolProviders(
     : { ...rule, peers: [...rule.peers, ...poolProviders.map(({ peer }) => peer)] }
 }
 
-function peersOf(contacts: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
-  const { mine, friends, members = {}, attested = {} } = contacts
+function peersOf(contacts: Contacts, { group, names, peers, isDefault }: AudienceRule): Set<PeerId> {
+  const { mine, friends, friendsProviders = {}, members = {}, attested = {} } = contacts
   // The name selects attested machines only if it is the rule's only entry. Otherwise this is a stored rule that names
   // a former friend.
   const hasSingleName = group === undefined && names.length === 1 && peers.length === 0
@@ -97,7 +107,8 @@ function peersOf(contacts: Contacts, { group, names, peers }: AudienceRule): Set
   const selectedFriends = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
   const selectedMembers = Object.entries(members).filter(([, name]) => names.includes(name))
   const selected = [...selectedFriends, ...selectedMembers].map(([peer]) => peer)
-  return new Set([...(group === undefined ? [] : mine), ...selected, ...peers])
+  const throughFriends = isDefault === true ? Object.keys(friendsProviders) : []
+  return new Set([...(group === undefined ? [] : mine), ...selected, ...throughFriends, ...peers])
 }
 
 /** Describes a job's restrictions to the user: `--only friends and dataset patients (only mine)`. Empty if none. */

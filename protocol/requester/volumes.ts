@@ -5,7 +5,7 @@ import type { JobSpec } from '../job-spec.ts'
 import type { ReceivedBid } from '../market/bid.ts'
 import { heldBytes, type JobVolume } from '../market/volumes.ts'
 import type { PeerId, Versions } from '../messages/messages.ts'
-import { relationOf } from './audience.ts'
+import { friendOf, relationOf } from './audience.ts'
 import type { PlanRow } from './job.ts'
 
 /**
@@ -22,7 +22,7 @@ export function volumesAt(
   if (volumes.length === 0) return volumes
   const isTrusted = (member: PeerId): boolean => {
     const relation = relationOf(contacts, member)
-    return relation === 'mine' || (relation === 'friend' && contacts.friends[member] === contacts.friends[peer])
+    return relation === 'mine' || (relation === 'friend' && friendOf(contacts, member) === friendOf(contacts, peer))
   }
   const hasDefault = versions.features?.includes(Feature.volumes) === true && [peer, ...members].every(isTrusted)
   return volumes.filter(({ defaultFor }) => defaultFor === undefined || hasDefault)

@@ -164,6 +164,8 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       SWARM_DATA_DIR: dataDir,
       SWARM_NAME: name,
       SWARM_NETWORK: `testnet-${id}`,
+      // Its nodes are strangers to each other. An empty value gives a test the default that users have.
+      SWARM_ONLY: 'anyone',
       ...(homes === undefined ? privateSettings(host.address) : {}),
       ...(network === undefined ? LOOPBACK_SETTINGS : {}),
       // The bridge would carry mDNS between public nodes, unlike the real internet.

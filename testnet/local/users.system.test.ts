@@ -278,6 +278,7 @@ function asUser(place: NodePlan, home: string, cwd: string, args: string[]): Run
     `SWARM_NETWORK=${SWARM_NETWORK}`,
     `SWARM_PROFILE=${SWARM_PROFILE}`,
     `SWARM_MDNS=${SWARM_MDNS}`,
+    'SWARM_ONLY=anyone',
     `SWARM_LISTEN=/ip4/${place.address}/tcp/4102`,
     `SWARM_BOOTSTRAP=/ip4/${address}/tcp/4101/p2p/${peer}`
   ]

@@ -64,6 +64,7 @@ export class Site {
       SWARM_NAME: name,
       SWARM_NETWORK: basename(this.folder).toLowerCase(),
       SWARM_PROFILE: 'testnet',
+      SWARM_ONLY: 'anyone',
       SWARM_MDNS: 'false',
       SWARM_MAP_PORTS: 'false',
       SWARM_PUBLIC_DHT: 'false',

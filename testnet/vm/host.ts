@@ -39,7 +39,17 @@ export class Host {
     this.#lan = lan
     this.#folder = folder
     const hostFlags = ['--name', 'host', '--listen', `/ip4/${HOST}/tcp/4101`, '--event-log', join(logs, 'host.ndjson')]
-    const start = this.#command(['start', ...NODE_FLAGS, ...hostFlags, '--cpus', '1', '--memory', '2000MiB'])
+    const start = this.#command([
+      'start',
+      ...NODE_FLAGS,
+      '--only',
+      'anyone',
+      ...hostFlags,
+      '--cpus',
+      '1',
+      '--memory',
+      '2000MiB'
+    ])
     this.#node = new Daemon(start, join(logs, 'host.log'))
   }
 

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
+import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -26,11 +27,13 @@ export interface BesideStranger {
   write: (file: string, text: string) => void
 }
 
-export async function besideStranger(t: ExecutionContext): Promise<BesideStranger> {
+/** The node has no setting `only`, so its jobs reach the stranger only in the open network. */
+export async function besideStranger(t: ExecutionContext, name = OPEN_NETWORK): Promise<BesideStranger> {
   const { workDir: cwd, env } = makePlace(t)
   const network = await TestNetwork.create(t, { program: async () => 0 })
-  const stranger = await network.start('sam', 'provider')
-  const node = await network.start('ann', 'provider')
+  const flags = { network: name, only: '' }
+  const stranger = await network.start('sam', 'provider', {}, flags)
+  const node = await network.start('ann', 'provider', {}, flags)
   const dataDir = join(network.dir, 'ann')
   const sent: JobSubmission[] = []
   const submit = node.submit.bind(node)

@@ -18,6 +18,7 @@ function setUp(t: ExecutionContext, name: string, more: NodeJS.ProcessEnv = {}) 
     XDG_DATA_HOME: process.env['XDG_DATA_HOME'] ?? join(process.env['HOME'] ?? '/root', '.local/share'),
     SWARM_NETWORK: `known-${process.pid}`,
     SWARM_PROFILE: 'testnet',
+    SWARM_ONLY: 'anyone',
     SWARM_MDNS: 'false',
     SWARM_NAME: name,
     SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',

@@ -2,6 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
+import { until } from '../../machine/privileged/host/wait.ts'
 import { apiClient } from '../http/client.ts'
 import { socketPath } from '../http/socket.ts'
 import { type Ended, makePlace, serveDouble, start, swarm } from './_harness.ts'
@@ -63,13 +65,28 @@ test('a terminal asks before anything is sent, and remembers the answer only on 
   t.regex(String(node.jobs().find(({ name }) => name === 'last')?.restrictedBy), /friends/)
 })
 
-for (const [name, line] of Object.entries({
+const WORKLOADS = {
   mapped: `map -d --forget --name mapped 1..2 ${PROGRAM} {}`,
   studied: 'tune -d --forget study.yaml',
   served: `serve -d --forget --name served ${PROGRAM}`,
   stepped: 'run steps.yaml -d --forget',
   notebook: 'notebook -d --forget --no-browser -e TOKEN=canary --region nowhere'
-}))
+}
+
+for (const [name, line] of Object.entries({ ...WORKLOADS, ran: `run -d --name ran --nodes 2 ${PROGRAM}` }))
+  test(`by default, nothing is asked and a stranger learns nothing of swarm ${line}`, async (t) => {
+    const { node, stranger, write, ...place } = await besideStranger(t, DEFAULT_NETWORK)
+    write('study.yaml', STUDY)
+    write('steps.yaml', `steps:\n  stepped: ${JOB}`)
+    const { stdout } = await typed(place, line)
+    t.notRegex(stdout, /Whose|may receive|restricted by/)
+    const find = () => node.jobs().find((view) => view.name.includes(name) && view.funnel.asked > 0)
+    t.true(await until(() => find() !== undefined, 60_000), stdout)
+    t.is(find()?.funnel.asked, 1)
+    t.deepEqual(await stranger.history(find()?.job ?? ''), [])
+  })
+
+for (const [name, line] of Object.entries(WORKLOADS))
   test(`the answer and --forget reach the jobs of swarm ${line}`, async (t) => {
     const place = await besideStranger(t)
     place.write('study.yaml', STUDY)
@@ -105,7 +122,7 @@ test('flags restrict trials and fine-tuning, and are refused where they would do
 })
 
 test('there is a warning only if something private can reach a stranger', async (t) => {
-  const { node, stranger, dataDir, cwd } = await besideStranger(t)
+  const { node, dataDir, cwd } = await besideStranger(t)
   const client = apiClient(socketPath(dataDir))
   const check = async (more: Partial<Outgoing>): Promise<string> =>
     (await findExposure(client, [{ job: {}, variables: ['TOKEN'], ...more }])) ?? ''
@@ -125,9 +142,6 @@ test('there is a warning only if something private can reach a stranger', async 
   t.regex(await (await client.privacy.check.$post({ json })).text(), /SWARM_ONLY is mine, but .* anyone/)
   node.people.only = 'anyone'
   t.is(await check({}), '')
-  node.people.only = ''
-  node.people.setOwn(stranger.peer, true)
-  t.is(await check({}), '')
 })
 
 test('joining the open network asks who may run jobs, or says it', async (t) => {
@@ -140,13 +154,21 @@ test('joining the open network asks who may run jobs, or says it', async (t) => 
   t.is(node.people.only, 'mine')
 })
 
-test('joining a friend in a terminal offers only friends as the default', async (t) => {
+test('joining a friend in the open network offers only friends as the default', async (t) => {
   const place = await besideStranger(t)
   const invitation = place.stranger.people.invite('ann', Date.now() + 600_000)
   t.regex((await swarm(['join', invitation], place)).stderr, /jobs may go to strangers.*swarm only friends/)
   t.is(place.node.people.only, '')
   await typed(place, `join ${invitation}`, '\r')
   t.is(place.node.people.only, 'friends')
+})
+
+test('joining a friend elsewhere asks nothing, and swarm only shows the default', async (t) => {
+  const place = await besideStranger(t, DEFAULT_NETWORK)
+  const { stdout } = await typed(place, `join ${place.stranger.people.invite('ann', Date.now() + 600_000)}`)
+  t.regex(stdout, /are now friends/)
+  t.notRegex(stdout, /Whose|strangers/)
+  t.is((await swarm(['only'], place)).stdout, 'friends\n')
 })
 
 test('a terminal asks before a password is uploaded, and every kind of script gets a warning', async (t) => {

@@ -2671,6 +2671,8 @@ export interface Operations {
         createdAt: number
         expiresAt: number
       }>
+      /** the machines and pools of friends' join tokens: the friend's name for each peer ID */
+      friendsProviders?: Record<string, string> | undefined
     }
   }
   /** Create an invitation for one of a friend's machines */
@@ -2753,7 +2755,7 @@ export interface Operations {
       }>
     }
   }
-  /** Get the setting `only`: the providers that may see your jobs. It is empty until you choose */
+  /** Get the setting `only`: the providers that may see your jobs. It is empty until you choose, and the default applies */
   'GET /v1/privacy': {
     answer: {
       only: string
@@ -2768,7 +2770,7 @@ export interface Operations {
       only: string
     }
   }
-  /** Find out what strangers may receive of jobs without `only`. It sends nothing */
+  /** Find out what strangers in the open network may receive of jobs without `only`. It sends nothing */
   'POST /v1/privacy/check': {
     body: {
       /** the caller's SWARM_ONLY; the check fails if the node would ignore it */

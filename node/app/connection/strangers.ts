@@ -3,7 +3,7 @@
  * Every command that starts jobs calls this before submitting.
  */
 import type { IncludingJob } from '../../files/archive/include/included.ts'
-import { ANYONE, othersText } from '../../core/text/only.ts'
+import { ANYONE } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
@@ -75,8 +75,7 @@ export async function chooseAllowedProviders(
   err.line(`${capitalised(exposure)}.`)
   if (!canAsk(output))
     throw backgroundError('nothing was sent', 'choose with --only mine, friends or anyone, or add --yes')
-  const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
-  const only = await askAudience(err, 'Whose machines may run this?', others, PROMPT_TIMEOUT_MS)
+  const only = await askAudience(err, 'Whose machines may run this?', PROMPT_TIMEOUT_MS)
   if (only === undefined) {
     const hint = 'run the command again with --only mine, friends or anyone'
     throw new CliError(ExitCode.stopped, 'ERR_NO_ANSWER', 'no answer, so nothing was sent', hint)

@@ -317,6 +317,7 @@ export function createNodeDouble(): NodeDouble {
       setOwn: () => {},
       only: '',
       checkRule: () => {},
+      defaultRule: undefined,
       relationOf: () => 'stranger',
       contacts: { mine: [], friends: {}, banned: [] },
       invite: () => 'swarm-friend-3mJr7AoUXx2Wqd',

@@ -1,7 +1,5 @@
-/** Finds what jobs could expose to strangers' providers, if the user has not chosen who may run them. */
+/** Finds what jobs could expose to strangers in the open network, if the user has not chosen who may run them. */
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
-import { relationOf } from '../../../protocol/requester/audience.ts'
-import { othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { findSources, type InputFile, inputFiles } from '../../workloads/maps/inputs/sources.ts'
@@ -47,20 +45,13 @@ export async function exposureOf(node: SwarmNode, jobs: readonly JobContents[]):
   const parts = Object.entries(names).flatMap(([kind, all]) =>
     all.length === 0 ? [] : `${kind} (${truncatedList(all)})`
   )
-  const others = othersText(node.people.contacts.isPrivate === true)
-  return parts.length === 0 ? undefined : `${others} may receive and read your ${parts.join(' and ')}`
+  return parts.length === 0 ? undefined : `strangers may receive and read your ${parts.join(' and ')}`
 }
 
-/**
- * Whether a job could run on a stranger's provider. Peers that are offline or offer nothing count too, because they may
- * bid for a retry.
- */
+/** In every other network, the default keeps jobs from strangers. */
 async function reachesStrangers(node: SwarmNode): Promise<boolean> {
-  const { contacts } = node.people
-  if (contacts.confinedTo !== undefined) return false
-  const peers = node.peers().filter(({ peer }) => !contacts.banned.includes(peer))
-  if (peers.some(({ peer }) => relationOf(contacts, peer) === 'stranger')) return true
-  return (await node.status()).network === OPEN_NETWORK
+  const { confinedTo, isPrivate } = node.people.contacts
+  return confinedTo === undefined && isPrivate !== true && (await node.status()).network === OPEN_NETWORK
 }
 
 async function filesOf({ inputs, from }: JobContents): Promise<InputFile[]> {

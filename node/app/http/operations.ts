@@ -184,12 +184,12 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
     'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
     'GET /v1/privacy': [
-      'Get the setting `only`: [the providers that may see your jobs](../guides/privacy.md). It is empty until you choose',
+      'Get the setting `only`: [the providers that may see your jobs](../guides/privacy.md). It is empty until you choose, and the default applies',
       people.PrivacySchema
     ],
     'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
     'POST /v1/privacy/check': [
-      'Find out what strangers may receive of jobs without `only`. It sends nothing',
+      'Find out what strangers in the open network may receive of jobs without `only`. It sends nothing',
       people.ExposureSchema
     ],
     'GET /v1/people/tokens': [

@@ -39,7 +39,8 @@ export function otherGpus(
   const availableModels = new Set(
     providers.flatMap(({ advert }) => advert.units.filter(isGpu).map(({ model }) => gpuClass(model)))
   )
-  if (availableModels.size === 0) return ''
+  // A provider that has the model was not asked, which the outcome explains.
+  if (availableModels.size === 0 || models.some((model) => availableModels.has(model))) return ''
   const displayName = (model: string): string => plain(model).toUpperCase()
   const knownModels = new Set([...availableModels, ...MARKETED_GPUS.map(({ model }) => model)])
   const suggestions = models.flatMap((model) =>
@@ -79,6 +80,7 @@ export function otherRegions(
   if (providers.length === 0)
     return `${noProviderText}, and none of ${count(seen, 'provider')} elsewhere matches; \`swarm providers\` lists them`
   const regions = [...new Set(providers.map(({ advert }) => plain(advert.region)))].filter((name) => name !== '').sort()
+  if (regions.includes(region)) return ''
   if (regions.length === 0) return `${noProviderText}; the available ones have no region, so remove --region`
   return `${noProviderText}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
 }

@@ -7,7 +7,7 @@ import { withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
 import { isWithin } from '../../core/text/only.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
-import { responseJson } from '../http/client.ts'
+import { effectiveOnly } from '../connection/only-setting.ts'
 import { UsageError } from '../command/errors.ts'
 import type { Session } from './session.ts'
 
@@ -26,7 +26,7 @@ export const PrivacyShape = {
  */
 export async function agentOnly(session: Session, only: string | undefined): Promise<string | undefined> {
   if (only === undefined) return undefined
-  const { only: setting } = await responseJson((await session.client()).privacy.$get())
+  const setting = await effectiveOnly(await session.client())
   const rule = parseRule(only)
   if (!isWithin(only, setting))
     throw new UsageError(

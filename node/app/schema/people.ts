@@ -21,7 +21,7 @@ export const OwnMachinesSchema = z.object({
 })
 
 export const PrivacyChangeSchema = z.strictObject({ only: apiSchema(only) })
-/** `only` restricts which providers may run jobs. It is empty until the owner sets it, which allows any provider. */
+/** `only` restricts which providers may run jobs. It is empty until the owner sets it. */
 export const PrivacySchema = z.object({ only: z.string() })
 
 /**

@@ -4,16 +4,11 @@ import type { Sink } from './output.ts'
 import { askConsent } from './question.ts'
 
 /** Returns a value for the `only` setting, or undefined if the user does not answer. */
-export async function askAudience(
-  err: Sink,
-  title: string,
-  others: string,
-  timeoutMs: number
-): Promise<string | undefined> {
+export async function askAudience(err: Sink, title: string, timeoutMs: number): Promise<string | undefined> {
   err.line(err.colors.bold(title))
   err.line('  1  mine: this machine and those added with `swarm own add`')
   err.line("  2  friends: your own and your friends' machines")
-  err.line(`  3  anyone, including ${others}`)
+  err.line('  3  anyone, including strangers')
   const choices = { 1: 'mine', 2: 'friends', 3: ANYONE, mine: 'mine', friends: 'friends', anyone: ANYONE }
   return await askConsent(err, '1, 2 or 3? [2]', choices, 'friends', AbortSignal.timeout(timeoutMs))
 }

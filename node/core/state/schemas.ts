@@ -23,7 +23,8 @@ export const SCHEMAS = {
       friends: list({ name: z.string(), machines: machines() }),
       bans: list({ name: z.string(), peers: strings() }),
       invitations: list({ name: z.string(), digest: z.string(), expiresAt: z.number() }),
-      own: strings().optional()
+      own: strings().optional(),
+      providers: z.record(z.string(), strings()).optional()
     }),
   tokens: () =>
     z.object({

@@ -2,10 +2,19 @@
  * The syntax of `--only`, which restricts the providers that may run a job. Its value is called a rule. Jobs, the
  * `only` setting and datasets can each have one.
  */
+import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { commaList } from './comma-list.ts'
 import { PEER_ID } from './peer-id.ts'
 
 export const ANYONE = 'anyone'
+
+/**
+ * Where jobs go while the user has chosen no rule. Whoever joins a private network has chosen its members, and joining
+ * the open one says that it includes strangers. Other networks admit anybody who is nearby or knows an address.
+ */
+export function defaultOnly(network: string, isPrivate: boolean): string {
+  return isPrivate || network === OPEN_NETWORK ? ANYONE : 'friends'
+}
 
 /** `member:NAME` names a member of a managed network, also in `--allow` and bans. A friend's name has no colon. */
 export const MEMBER_PREFIX = 'member:'

@@ -29,7 +29,7 @@ export function findRefusal(
 ): string | undefined {
   const { host, terms } = deputy
   const { notify = [] } = job
-  const setting = parseRule(people.only || ANYONE, `the setting only=${people.only}`)
+  const setting = people.defaultRule ?? parseRule(people.only || ANYONE, `the setting only=${people.only}`)
   const excluding = [parseRule(job.only ?? ANYONE), setting].find(
     (rule) => rule !== undefined && !isInAudience(people.contacts, [rule], host.peer)
   )
@@ -46,9 +46,11 @@ export function findRefusal(
 export async function findDrawback(node: Node, job: CheckedJob): Promise<string | undefined> {
   const { needs } = job
   if (needs.forget === true) return "your deputy's host would keep a copy despite --forget"
-  const rules: AudienceRule[] = [parseRule(job.only ?? (node.people.only || ANYONE)) ?? []].flat()
+  const { only: setting, defaultRule, contacts } = node.people
+  const rule = job.only === undefined ? (defaultRule ?? parseRule(setting || ANYONE)) : parseRule(job.only)
+  const rules: AudienceRule[] = rule === undefined ? [] : [rule]
   const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
-  const allowed = providers.filter(({ peer, poolOf }) => isInAudience(node.people.contacts, rules, poolOf ?? peer))
+  const allowed = providers.filter(({ peer, poolOf }) => isInAudience(contacts, rules, poolOf ?? peer))
   const self = allowed.find((provider) => provider.self)
   if (
     self !== undefined &&
@@ -59,10 +61,13 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
     return "this machine's own GPU is free for it"
   const joined = new Set(node.tokens.view.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
   const isPooled = ({ pool, poolOf }: ProviderListing): boolean => pool !== undefined || poolOf !== undefined
-  const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !joined.has(provider.peer))
+  const ofFriends = new Set(Object.keys(contacts.friendsProviders ?? {}))
+  const hasToken = ({ peer }: ProviderListing): boolean => joined.has(peer) || ofFriends.has(peer)
+  const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !hasToken(provider))
   if (!areEnough(needs, advertsOf(usable))) {
     if (allowed.some(isPooled)) return 'it needs a pool'
     if (allowed.some(({ peer }) => joined.has(peer))) return 'it needs a machine of your join tokens'
+    if (allowed.some(hasToken)) return "it needs a machine of a friend's join tokens"
     if (self !== undefined) return 'it needs this machine as a provider'
   }
   return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined

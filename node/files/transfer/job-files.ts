@@ -99,6 +99,8 @@ export interface JobRecord {
   /** The named datasets whose content the job contains or derives from. */
   datasets?: DatasetUse[]
   origin?: JobOrigin
+  /** Set if the user has chosen `anyone` for it, as opposed to a network's default. */
+  allowsAnyone?: true
   /** The image in which its program runs. Absent if it needs none. */
   image?: JobImage
   /**

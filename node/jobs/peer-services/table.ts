@@ -8,12 +8,14 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 import { REPORT_KEY, type Reporter } from '../machines/reporter.ts'
 import { type ConnectionHandler, type Responder, respondTo } from '../peer-requests/request.ts'
 import { MEMBER_NAME_KEY, type MemberNames } from '../people/member-names.ts'
+import type { People } from '../people/people.ts'
 import { MAX_REPORT_CHARS, POOL_PROMPT_KEY, POOL_REPORT_KEY, ReportSchema } from '../pool/messages.ts'
 import { isNeeded, NEEDED_KEY, NeededRequestSchema } from '../pool/needed.ts'
 import type { PoolPeer } from '../pool/open.ts'
 import { PROJECT_KEY, ProjectRequestSchema } from '../projects/request.ts'
 import type { NodeParts } from '../running/parts.ts'
 import { CHECK_IN_KEY, CHECK_IN_PROMPT_KEY, CheckInSchema, MAX_CHECK_IN_CHARS } from '../tokens/check-in.ts'
+import { MAX_PROVIDER_LIST_CHARS, PROVIDER_LIST_KEY, ProviderListSchema } from '../tokens/provider-list.ts'
 import { REFUND_KEY, RefundRequestSchema } from '../wallet/refund-request.ts'
 
 type Components = 'tokens' | 'ownerLink' | 'projects' | 'peerServices' | 'people' | 'invited'
@@ -22,6 +24,7 @@ export interface PeerServiceParts
   extends Pick<NodeParts, Components | 'self' | 'clock' | 'interpreter' | 'membership' | 'managed' | 'wallet'> {
   isPrivate: boolean
   isOwnOrFriend: (peer: PeerId) => boolean
+  peopleStore: Pick<People, 'friendly' | 'setProviders'>
   members: MemberNames
   reporter: Reporter
   poolRole: PoolPeer | undefined
@@ -60,6 +63,15 @@ function tableOf(parts: PeerServiceParts): Record<string, Row> {
       mayCall: (from) => from === parts.membership?.owner,
       respond() {
         ownerLink.checkInSoon()
+        return {}
+      }
+    }),
+    [PROVIDER_LIST_KEY]: row({
+      schema: ProviderListSchema,
+      maxChars: MAX_PROVIDER_LIST_CHARS,
+      mayCall: (from) => parts.peopleStore.friendly.includes(from),
+      respond({ peers }, from) {
+        parts.peopleStore.setProviders(from, peers)
         return {}
       }
     }),

@@ -5,7 +5,7 @@
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { audienceOf, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
+import { audienceOf, chosenRules, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, isMemberEntry, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
@@ -14,6 +14,21 @@ import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { claimAdvice } from './claimed-names.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { memberAdvice, memberProblem } from './signed-names.ts'
+
+/** The rule of a job for which the user has chosen none, where `defaultOnly` is `friends`. */
+export const DEFAULT_RULE: AudienceRule = {
+  label: 'the default (only friends)',
+  group: 'friends',
+  names: [],
+  peers: [],
+  isDefault: true
+}
+
+/** The `restrictedBy` field of a view. The default is not worth a line for each job. */
+export function restrictionField(rules: readonly AudienceRule[] | undefined): { restrictedBy?: string[] } {
+  const restrictedBy = chosenRules(rules).map(({ label }) => label)
+  return restrictedBy.length === 0 ? {} : { restrictedBy }
+}
 
 /** Parses an `--only` value. Returns undefined for `anyone`, which is no restriction. */
 export function parseRule(text: string, label: string = `--only ${text}`): AudienceRule | undefined {
@@ -83,6 +98,8 @@ export interface RuleContext {
   contacts: Contacts
   /** The setting `only`. */
   setting: string
+  /** Takes the setting's place while that is empty. */
+  defaultRule?: AudienceRule | undefined
   self: PeerId
   /** Whether this node can run jobs itself. */
   isProvider: boolean
@@ -97,19 +114,24 @@ export interface RuleContext {
  */
 export function rulesOfJob(
   { only, withinSetting = false, datasets = [], origin }: JobWithRules,
-  { contacts, setting, self, isProvider, claimants }: RuleContext
+  { contacts, setting, defaultRule, self, isProvider, claimants }: RuleContext
 ): AudienceRule[] {
   const workloadSetting = origin?.setting
   if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, claimants)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
+  // A workload that started with a setting keeps it, so it needs no default.
+  const obeysDefault = only === undefined ? !workloadSetting : withinSetting
   const rules = [
     parseRule(only ?? ANYONE),
     obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
+    obeysDefault ? defaultRule : undefined,
     parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
+  // Without a rule of the user's, the job ends like any other that finds no provider, and a workload waits for one.
+  if (rules.length > 0 && chosenRules(rules).length === 0 && contacts.confinedTo === undefined) return rules
   const isAttested = needsAttested(contacts, rules)
   // A workload waits instead of failing: its machines may be rebooting, or renewing their attestation after this node
   // slept, or the owner has yet to confirm a recovery.

@@ -12,7 +12,7 @@ import type { Roster } from '../../core/config/membership.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { isSameNetwork } from '../../core/networks/networks.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
-import { isMemberEntry, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { ANYONE, defaultOnly, isMemberEntry, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -20,7 +20,7 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { askPeer, type ConnectionHandler, respondTo } from '../peer-requests/request.ts'
-import { checkRule, parseRule } from './audience-rules.ts'
+import { checkRule, DEFAULT_RULE, parseRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type ClaimedName, claimantsOf } from './claimed-names.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
@@ -104,6 +104,12 @@ export class PeopleNode {
   set only(only: string) {
     this.#only = only
     this.#options.onOnlyChange?.()
+  }
+
+  /** The rule that takes the place of `only` until the owner has chosen one, if this network needs it. */
+  get defaultRule(): AudienceRule | undefined {
+    const { network, isPrivate } = this.#options
+    return this.#only === '' && defaultOnly(network, isPrivate) !== ANYONE ? DEFAULT_RULE : undefined
   }
 
   /**
@@ -289,6 +295,7 @@ export class PeopleNode {
     const signed = people.signedNames?.current
     const members = signed && { ...mandated?.members, ...signed }
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
+    const { friendsProviders } = people
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
       ...mandated,
@@ -296,6 +303,7 @@ export class PeopleNode {
       friends: Object.fromEntries(
         [...hosts(), ...joined, ...this.#friendMachines()].map(({ peer, name }) => [peer, nameKey(name)])
       ),
+      ...(friendsProviders && { friendsProviders }),
       ...(members && { members }),
       banned: [...this.banned, ...ownTokens.revoked],
       ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),

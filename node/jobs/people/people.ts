@@ -48,6 +48,8 @@ interface PeopleFile {
   invitations: StoredInvitation[]
   /** The machines that the owner has marked as their own. */
   own?: PeerId[]
+  /** For a friend's machine, the providers that have joined with its tokens. */
+  providers?: Record<PeerId, PeerId[]>
   /** Removed friends, whose receipts keep their names. */
   removed?: Party[]
   /** Absent until the owner has used a member's name. */
@@ -91,7 +93,24 @@ export class People {
     const invitations = this.#invitations()
       .filter(({ usedBy }) => usedBy === undefined)
       .map(({ name, createdAt, expiresAt }) => ({ name, createdAt, expiresAt }))
-    return { friends, bans: this.#bans(), invitations }
+    const { friendsProviders } = this
+    return { friends, bans: this.#bans(), invitations, ...(friendsProviders && { friendsProviders }) }
+  }
+
+  /** The providers of friends' join tokens, each with the friend's name. Undefined if there are none. */
+  get friendsProviders(): Record<PeerId, string> | undefined {
+    const entries = Object.entries(this.#stored.providers ?? {}).flatMap(([owner, peers]) => {
+      const name = this.nameOf(owner)
+      return name === undefined || this.#banOf(owner) !== undefined ? [] : peers.map((peer) => [peer, nameKey(name)])
+    })
+    return entries.length === 0 ? undefined : Object.fromEntries(entries)
+  }
+
+  /** Replaces the providers of a friend's machine. @throws PeopleError unsaved */
+  setProviders(owner: PeerId, peers: PeerId[]): void {
+    const { [owner]: previous = [], ...others } = this.#stored.providers ?? {}
+    if (previous.join() === peers.join()) return
+    this.#save({ ...this.#stored, providers: peers.length === 0 ? others : { ...others, [owner]: peers } })
   }
 
   /** Undefined unless the network is managed. */
@@ -296,7 +315,9 @@ export class People {
     const friends = this.#stored.friends.filter((each) => each !== friend)
     const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, friend.name))
     const own = this.own.filter((peer) => !friend.machines.some((machine) => machine.peer === peer))
-    this.#save({ ...this.#stored, friends, invitations, own, removed: this.#removedListWith(friend) })
+    const kept = Object.entries(this.#stored.providers ?? {}).filter(([owner]) => this.#ownerOf(owner) !== friend)
+    const providers = Object.fromEntries(kept)
+    this.#save({ ...this.#stored, friends, invitations, own, providers, removed: this.#removedListWith(friend) })
     return friend
   }
 

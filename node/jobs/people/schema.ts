@@ -20,7 +20,11 @@ export const OpenInvitationSchema = z.object({ name: z.string(), createdAt: Coun
 export const PeopleSchema = z.object({
   friends: z.array(FriendSchema),
   bans: z.array(BanViewSchema),
-  invitations: z.array(OpenInvitationSchema)
+  invitations: z.array(OpenInvitationSchema),
+  friendsProviders: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe("the machines and pools of friends' join tokens: the friend's name for each peer ID")
 })
 
 /** The result of banning a user. */

@@ -9,6 +9,7 @@ import { EndCause, PLAIN_PROGRAM, type Requirements, type UnitOffer } from '../.
 import { packDirectory } from '../../files/archive/pack.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import { type Clock, systemClock } from '../../core/clock.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import { pollUntilReady } from '../../files/transfer/ask.ts'
 import { isTransient, TransferError } from '../../files/transfer/errors.ts'
@@ -263,7 +264,7 @@ export class TestNetwork {
     return network
   }
 
-  /** @param flags more settings of this node */
+  /** @param flags more settings of this node. The nodes are strangers, so `only` is `anyone`; empty gives the default */
   async start(
     name: string,
     role: 'provider' | 'requester',
@@ -271,6 +272,7 @@ export class TestNetwork {
     flags: Record<string, string> = {}
   ): Promise<SwarmNode> {
     const bootstrap = [...this.nodes.values()].flatMap((node) => node.provider.view().settings.addrs.slice(0, 1))
+    const { only = 'anyone', ...otherFlags } = flags
     const { config } = resolveConfig({
       flags: {
         dataDir: join(this.dir, name),
@@ -281,7 +283,8 @@ export class TestNetwork {
         mdns: false,
         allow: '*',
         ...(bootstrap.length === 0 ? {} : { bootstrap: bootstrap.join(',') }),
-        ...flags
+        ...omitUndefined({ only: only || undefined }),
+        ...otherFlags
       }
     })
     const crash = new AbortController()

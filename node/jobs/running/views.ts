@@ -29,6 +29,7 @@ import { syncView } from './sync-view.ts'
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
+import { restrictionField } from '../people/audience-rules.ts'
 import { costField, jobCost } from '../costs/job-cost.ts'
 import { priceFields } from '../../../protocol/requester/payment/prices.ts'
 import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
@@ -78,9 +79,9 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       commit: record?.commit,
       inPlace: record?.inPlace,
       typedCommand: record?.recipe?.typedCommand,
-      packageChanges: plannedChanges(job, record),
-      restrictedBy: job.spec.only?.map(({ label }) => label)
+      packageChanges: plannedChanges(job, record)
     }),
+    ...restrictionField(job.spec.only),
     ...noLongerAllowed(state, job),
     ...syncView(job, record),
     ...lossView(job),

@@ -15,7 +15,7 @@ import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release, retryAttempt } from '../attempt.ts'
 import { seeksCheapest } from './cheapest.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
-import { isFuller } from './packing.ts'
+import { winsTie } from './packing.ts'
 import { type Job, memberOf, type PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
@@ -126,11 +126,11 @@ function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): 
   )
     return
   const awaitedAhead = job.awards.slice(0, job.awards.indexOf(worst)).filter(isAwaited)
-  const awaitsFullerGrant = awaitedAhead.some((peer) => isFuller(transition, job, peer, worst))
+  const awaitsTieWinner = awaitedAhead.some((peer) => winsTie(transition, job, peer, worst))
   const awaitsBetterGrant = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
-    : awaitsFullerGrant || awaitedAhead.some((peer) => isBetter(job, peer, worst))
-  const usualGraceMs = awaitsFullerGrant ? PACKING_GRACE_MS : GRANT_GRACE_MS
+    : awaitsTieWinner || awaitedAhead.some((peer) => isBetter(job, peer, worst))
+  const usualGraceMs = awaitsTieWinner ? PACKING_GRACE_MS : GRANT_GRACE_MS
   const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : usualGraceMs
   if (awaitsBetterGrant && !graceOver) return transition.timer(graceMs, job.job, 'grants')
   const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(transition, job)

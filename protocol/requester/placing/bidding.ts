@@ -16,7 +16,7 @@ import { restartsOf } from '../losses.ts'
 import { refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, isRuledOut, type PlanChoice } from './plan.ts'
 import { awaitsCheaperBid, lookUpOthers } from './cheapest.ts'
-import { awaitsFullerBid } from './packing.ts'
+import { awaitsPreferredBid } from './packing.ts'
 import { poolFunnel } from './pools.ts'
 import { funnelOf } from '../state.ts'
 import type { Transition } from '../transition.ts'
@@ -165,7 +165,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
       awaitsLargerBid(transition, job, choice.ranked) ||
       awaitsWantedBids(transition, job, bids) ||
       awaitsLessLoadedBid(transition, job, choice) ||
-      awaitsFullerBid(transition, job, choice.ranked?.slice(0, choice.nodes) ?? []) ||
+      awaitsPreferredBid(transition, job, choice.ranked?.slice(0, choice.nodes) ?? []) ||
       awaitsVolumeHolder(transition, job, choice))
   )
     return transition.timer(BID_GRACE_MS, id, 'window')

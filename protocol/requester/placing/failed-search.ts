@@ -8,7 +8,7 @@ import type { ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel, refusalExample } from '../../market/funnel.ts'
 import { type Outcome, ReasonCode, EndCause, RefusalCode } from '../../messages/messages.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
-import { describeAudience, needsAttested } from '../audience.ts'
+import { chosenRules, describeAudience, needsAttested } from '../audience.ts'
 import { type Job, queuedAt } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { JobState } from '../job-states.ts'
@@ -38,6 +38,8 @@ const SILENT_RETRY_MS = 2_000
 const CLEANUP_RETRY_MS = 500
 /** About every five minutes. */
 const SPLIT_EVERY_ATTEMPTS = 7
+const STRANGERS_NOT_ASKED =
+  "strangers' machines were not asked; make a friend with `swarm invite NAME`, or allow strangers, who can read the job, with --only anyone"
 
 export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel: Funnel): void {
   const { job: id } = job
@@ -247,8 +249,11 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
 /** Why some providers were not asked, or empty. */
 function restrictionText({ state }: Transition, job: Job): string {
   const { contacts } = state
-  const rules = describeAudience(contacts, rulesOf(state, job))
-  if (rules !== '') return `the job is restricted by ${rules}`
+  const rules = rulesOf(state, job) ?? []
+  const isDefault = rules.length > 0 && chosenRules(rules).length === 0 && contacts.confinedTo === undefined
+  if (isDefault) return STRANGERS_NOT_ASKED
+  const description = describeAudience(contacts, rules)
+  if (description !== '') return `the job is restricted by ${description}`
   return contacts.banned.length === 0 ? '' : 'providers that you have banned or revoked were not asked'
 }
 

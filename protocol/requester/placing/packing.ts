@@ -1,6 +1,6 @@
 /**
- * Of equally good bids, the ranker prefers the fullest machine (README, section 5). That machine is also the busiest,
- * and often answers last, so the requester waits a moment for it.
+ * Of equally good bids, the ranker prefers a friend's to a stranger's, and then the fullest machine (README, section
+ * 5). That machine may answer last, so the requester waits a moment for it.
  */
 import { PACKING_GRACE_MS } from '../../limits.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
@@ -17,16 +17,19 @@ export function trustTest({ policy, contacts }: RequesterState): (peer: PeerId) 
   return (peer) => policy?.isPrivate === true || relationOf(contacts, peer) !== 'stranger'
 }
 
-/** Whether the best bidders so far would have GPUs left, while a machine that may be fuller has not answered. */
-export function awaitsFullerBid(transition: Transition, job: Job, best: readonly ReceivedBid[]): boolean {
+/** Whether a best bidder so far is a stranger or would have GPUs left, while a trusted machine has not answered. */
+export function awaitsPreferredBid(transition: Transition, job: Job, best: readonly ReceivedBid[]): boolean {
   const live = transition.live(job.job)
   if (transition.at.monoMs - live.publishedMonoMs >= PACKING_GRACE_MS) return false
-  if (!best.some(({ peer }) => (gpusLeftAt(transition, job, peer) ?? 0) > 0)) return false
-  return live.asked.filter(isAwaited(live)).some(trustTest(transition.state))
+  const isTrusted = trustTest(transition.state)
+  if (!best.some(({ peer }) => !isTrusted(peer) || (gpusLeftAt(transition, job, peer) ?? 0) > 0)) return false
+  return live.asked.filter(isAwaited(live)).some(isTrusted)
 }
 
-/** Whether `first` would have fewer GPUs left than `second`, by their bids. */
-export function isFuller(transition: Transition, job: Job, first: PeerId, second: PeerId): boolean {
+/** Whether `first` wins if its bid is as good as that of `second`. */
+export function winsTie(transition: Transition, job: Job, first: PeerId, second: PeerId): boolean {
+  const isTrusted = trustTest(transition.state)
+  if (isTrusted(first) !== isTrusted(second)) return isTrusted(first)
   return (gpusLeftAt(transition, job, first) ?? Infinity) < (gpusLeftAt(transition, job, second) ?? Infinity)
 }
 

@@ -6,6 +6,7 @@ import type { SeenRun } from '../../market/speeds.ts'
 import { EndCause, type ReceiptSignature, type SpeedNote } from '../../messages/messages.ts'
 import { type EndedLease, endKey, gangOf, type Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
+import { chosenRules } from '../audience.ts'
 import type { JobProgress } from '../state.ts'
 
 /** Steps are counted over at least this time, because reports come at most twice a second. */
@@ -60,7 +61,7 @@ function predictionErrorOf(runMs: number, expected: RunTime | undefined): Pick<S
 export function speedNoteFor(transition: Transition, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
   // Jobs that are restricted to certain providers (`--only`) issue no note, because the provider shows its notes to
   // other requesters.
-  if (job.spec.only !== undefined) return {}
+  if (chosenRules(job.spec.only).length > 0) return {}
   const run = seenRun(job, transition.state.progress[job.job])
   if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === transition.context.self) return {}
   const { family, gpu, gpus, stepsPerSecond } = run

@@ -3,7 +3,7 @@
  */
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
-import { ANYONE, ONLY_KEYWORDS, othersText } from '../../../core/text/only.ts'
+import { ANYONE, defaultOnly, ONLY_KEYWORDS, othersText } from '../../../core/text/only.ts'
 import type { NodeStatus, ProviderQueryResult } from '../../../jobs/node.ts'
 import type { PeopleView } from '../../../jobs/people/people.ts'
 import { useLive } from '../api.tsx'
@@ -18,10 +18,11 @@ export function PrivacyFields(): JSX.Element {
   const { data: people } = useLive<PeopleView>('people', REFRESH_MS)
   const { data: searchResult } = useLive<ProviderQueryResult>('providers/search', REFRESH_MS, ALL_PROVIDERS_QUERY)
   const { data: status } = useLive<NodeStatus>('status', REFRESH_MS)
-  const others = othersText(status?.networkMark !== undefined)
+  const isPrivate = status?.networkMark !== undefined
   const providers = searchResult?.providers ?? []
   const friends = (people?.friends ?? []).map(({ name }) => name)
-  const defaultText = setting && ((setting.only || ANYONE) === ANYONE ? `anyone, including ${others}` : setting.only)
+  const rule = setting && status && (setting.only || defaultOnly(status.network, isPrivate))
+  const defaultText = rule === ANYONE ? `anyone, including ${othersText(isPrivate)}` : rule
   return (
     <>
       <p class="field">

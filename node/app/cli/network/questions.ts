@@ -16,7 +16,7 @@ import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { enterNetwork } from './enter.ts'
 import { noPeersHint, OPEN_NETWORK_NOTICE } from './open.ts'
 import { askAudience } from '../../terminal/audience-question.ts'
-import { ANYONE, othersText } from '../../../core/text/only.ts'
+import { ANYONE } from '../../../core/text/only.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 
 /**
@@ -89,20 +89,19 @@ export async function askIfAlone(invocation: Invocation<object>, node: NodeLocat
 }
 
 /**
- * Asks which providers may run the user's jobs (the default for `--only`), unless that is already set. Then prints the
- * setting in effect.
+ * In the open network, whose default includes strangers, asks which providers may run the user's jobs, unless that is
+ * already set. Then prints the setting in effect.
  */
 export async function askDefaultAudience(client: ApiClient, output: Output, mayAsk = true): Promise<void> {
   const { err } = output
+  if ((await responseJson(client.status.$get())).network !== OPEN_NETWORK) return
   let { only } = await responseJson(client.privacy.$get())
-  const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
   const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
-  const chosen =
-    only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, others, PROMPT_TIMEOUT_MS) : undefined
+  const chosen = only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, PROMPT_TIMEOUT_MS) : undefined
   if (chosen !== undefined) ({ only } = await responseJson(client.privacy.$put({ json: { only: chosen } })))
   err.line(
     parseRule(only || ANYONE) === undefined
-      ? `your jobs may go to ${others}, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job`
+      ? 'your jobs may go to strangers, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job'
       : `jobs without --only are restricted to: ${only}; to change that: swarm only mine, friends or anyone`
   )
 }

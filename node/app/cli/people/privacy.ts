@@ -2,11 +2,11 @@
  * `swarm only` sets which providers may run, and so see, this node's jobs. `swarm own` marks machines as the user's
  * own, for `--only mine`.
  */
-import { ANYONE } from '../../../core/text/only.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
+import { effectiveOnly } from '../../connection/only-setting.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
@@ -20,9 +20,9 @@ export async function only(invocation: Invocation<object>): Promise<void> {
     ? responseJson(client.privacy.$get())
     : responseJson(client.privacy.$put({ json: { only: who } })))
   if (output.json) return printJson(output, setting)
-  if (who === undefined) return output.out.line(plain(setting.only || ANYONE))
+  if (who === undefined) return output.out.line(plain(await effectiveOnly(client)))
   output.err.line(
-    `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
+    `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep a setting that they started with`
   )
 }
 

@@ -2,7 +2,7 @@
  * `swarm token create`, `list` and `revoke`: manage join tokens, the reusable secrets with which machines join as the
  * user's providers.
  */
-import { ANYONE } from '../../../core/text/only.ts'
+import { effectiveOnly } from '../../connection/only-setting.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
 import { responseJson } from '../../http/client.ts'
@@ -96,10 +96,9 @@ export async function revokeToken(invocation: Invocation<object>): Promise<void>
       err.line(`${count(untold.length, 'machine')} could not be reached, and will stop on next reaching this node`)
   }
   await warnOfRunningJobs(client, err)
-  const { only } = await responseJson(client.privacy.$get())
   const { network, networkMark, membership } = await responseJson(client.status.$get())
   // A managed network no longer admits the token's holder under any key.
-  if (membership === undefined && parseRule(only || ANYONE) === undefined)
+  if (membership === undefined && parseRule(await effectiveOnly(client)) === undefined)
     warn(
       err,
       'with a new key, a machine can return as a stranger; to keep your jobs from strangers: swarm only friends'

@@ -21,6 +21,7 @@ const SMALL = ['--ray', 'none', '--cpus', '1', '--memory', '300MB']
 const COPY = ['--', 'sh', '-c', 'cp $SWARM_DATA/d/a $SWARM_OUTPUT/a']
 const LOOPBACK = {
   SWARM_PROFILE: 'testnet',
+  SWARM_ONLY: 'anyone',
   SWARM_NETWORK: 'buckets',
   SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
   SWARM_MDNS: 'false',

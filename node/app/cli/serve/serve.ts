@@ -31,6 +31,8 @@ import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
+import { ANYONE } from '../../../core/text/only.ts'
+import { effectiveOnly } from '../../connection/only-setting.ts'
 import { chooseAllowedProviders, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
@@ -75,7 +77,12 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   if (view.warm !== undefined) output.err.line(`--warm ${warmText(view)}`)
   // A model split across providers requires them to trust each other. Warn now, because a detached command exits before
   // the providers are known.
-  if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
+  if (
+    flags.detach === true &&
+    job.trustsMembers === true &&
+    view.restrictedBy === undefined &&
+    (body.job.only ?? (await effectiveOnly(client))) === ANYONE
+  )
     warn(output.err, `this split may include providers that are not your friends. ${RPC_RISK_WARNING}`)
   printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)

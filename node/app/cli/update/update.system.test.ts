@@ -35,6 +35,7 @@ onProvider(
         SWARM_DATA_DIR: join(place.dir, name),
         SWARM_NETWORK: `update-${process.pid}`,
         SWARM_PROFILE: 'testnet',
+        SWARM_ONLY: 'anyone',
         SWARM_MDNS: 'false',
         SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
         ...more

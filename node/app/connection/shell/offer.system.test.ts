@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { MAIN, start, swarm } from '../../cli/_harness.ts'
 import { besideStranger } from '../../cli/_stranger.ts'
 import { startAgent } from '../../mcp/_agent.ts'
@@ -14,9 +15,9 @@ const EVERYTHING = { repository: { subdir: 'src' }, include: ['data'], env: { RU
 const PROGRAM = '-- python train.py'
 const JOB = '{command: python train.py}'
 
-async function project(t: ExecutionContext) {
+async function project(t: ExecutionContext, network?: string) {
   t.timeout(300_000)
-  const place = await besideStranger(t)
+  const place = await besideStranger(t, network)
   const cwd = join(place.cwd, 'src')
   mkdirSync(join(cwd, 'data'), { recursive: true })
   place.write('.gitignore', 'data/\n')
@@ -104,7 +105,7 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
 })
 
 test('a yes among friends keeps the job from strangers who join later, and a wider re-run asks again', async (t) => {
-  const { node, stranger, typed, sent } = await project(t)
+  const { node, stranger, typed, sent } = await project(t, DEFAULT_NETWORK)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
   t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /Also send these to sam\?/)
   t.like(sent, [{ ...EVERYTHING, only: 'mine,sam', withinSetting: true }])
@@ -113,7 +114,7 @@ test('a yes among friends keeps the job from strangers who join later, and a wid
 })
 
 test('a stricter setting narrows the work that a yes submitted, and a wider one does not widen it', async (t) => {
-  const { node, stranger, typed, piped } = await project(t)
+  const { node, stranger, typed, piped } = await project(t, DEFAULT_NETWORK)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
   await typed(`run -d --name first ${PROGRAM}`, 'y\r')
   const rulesWith = async (setting: string): Promise<string[]> => {

@@ -19,8 +19,9 @@ export function privacyRoutes({ node, settings }: ApiContext) {
     .get('/', (c) => c.json({ only: node.people.only }))
     .post('/check', accept('json', PrivacyCheckSchema), async (c) => {
       const { jobs, callerOnly = '' } = c.req.valid('json')
-      if (jobs.length > 0 && !isWithin(node.people.only, callerOnly.trim())) {
-        const problem = `SWARM_ONLY is ${callerOnly}, but the running node's setting is ${node.people.only || ANYONE}, so nothing was sent`
+      const setting = node.people.defaultRule?.group ?? (node.people.only || ANYONE)
+      if (jobs.length > 0 && !isWithin(setting, callerOnly.trim())) {
+        const problem = `SWARM_ONLY is ${callerOnly}, but the running node's setting is ${setting}, so nothing was sent`
         throw new ApiError(
           400,
           'ERR_ONLY',

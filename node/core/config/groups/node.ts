@@ -57,7 +57,7 @@ export const node = {
   only: setting<string>({
     kind: kinds.only,
     default: '',
-    defaultText: 'anyone',
+    defaultText: 'friends; in a private or the open network, anyone',
     description:
       "Providers that may see this node's jobs, unless a job has its own --only: mine, friends, friends' names, member:NAME, attested, or anyone"
   }),

@@ -12,7 +12,7 @@ import type { DatasetUse } from '../../../files/data/dataset-use.ts'
 import type { DatasetRules, PlannedJob, Restriction, WiderJob } from '../../dataset-rules.ts'
 import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import { parseRule, rulesOfDatasets } from '../../people/audience-rules.ts'
+import { parseRule, restrictionField, rulesOfDatasets } from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Lineage } from './lineage.ts'
@@ -30,12 +30,15 @@ export interface DatasetGuardOptions {
  * Reports the rules that jobs received after submission to the state machine, so that later attempts obey them. The
  * state machine does not keep them across a restart.
  */
-export function reportDatasetRules(
-  { files, interpreter }: Pick<NodeParts, 'files' | 'interpreter'>,
+export function reportAddedRules(
+  { files, interpreter, people }: Pick<NodeParts, 'files' | 'interpreter' | 'people'>,
   jobs: readonly JobId[] = Object.keys(interpreter.state.requester.jobs)
 ): void {
   for (const job of jobs) {
-    const rules = rulesOfDatasets(files.get(job)?.datasets ?? [])
+    const { datasets = [], allowsAnyone = false } = files.get(job) ?? {}
+    // The job may have been submitted in another network, such as a private one.
+    const needsDefault = !allowsAnyone && interpreter.state.requester.jobs[job]?.spec.only === undefined
+    const rules = [...rulesOfDatasets(datasets), ...(needsDefault && people.defaultRule ? [people.defaultRule] : [])]
     if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
   }
 }
@@ -78,7 +81,7 @@ export class DatasetGuard implements DatasetRules {
     if (datasets.length > 0) await lineage.trackImage(inputs.image)
     const { contacts } = parts.people
     return {
-      restrictedBy: rules.map(({ label }) => label),
+      restrictedBy: restrictionField(rules).restrictedBy ?? [],
       audience: audienceOf(contacts, rules),
       inheritedAudience: audienceOf(contacts, rulesOfDatasets(datasets))
     }
@@ -170,7 +173,7 @@ export class DatasetGuard implements DatasetRules {
     const datasets = [...new Map([...(previous.datasets ?? []), ...added].map((use) => [use.name, use])).values()]
     const record = { ...previous, origin, datasets }
     await parts.files.save(record)
-    reportDatasetRules(parts, [job])
+    reportAddedRules(parts, [job])
     await lineage.track(record)
   }
 }

@@ -150,8 +150,8 @@ export class RequesterSide {
     // A workload waits instead, since a removal can be undone.
     const { isSelfRemoved, membership } = this.parts.managed
     if (isSelfRemoved && !isProvider && job.origin === undefined) throw new MembersError(membership?.problem ?? '')
-    const { contacts, only: setting, claimants } = people
-    const rules = rulesOfJob(job, { contacts, setting, self, isProvider, claimants })
+    const { contacts, only: setting, defaultRule, claimants } = people
+    const rules = rulesOfJob(job, { contacts, setting, defaultRule, self, isProvider, claimants })
     people.bindRules(rules)
     return rules
   }

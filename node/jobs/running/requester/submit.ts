@@ -27,6 +27,7 @@ import { alternativesOf, demandsOf, type PackedParts, packCandidates, packPypiCa
 import { Feature, isDevSession, withDev, withFeature, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
+import { restrictionField } from '../../people/audience-rules.ts'
 import type { NodeParts } from '../parts.ts'
 import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
@@ -190,6 +191,7 @@ async function packAndStore(
       ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
+    const hasChosenProviders = submission.only !== undefined || options.people.only !== ''
     const record = {
       job,
       output,
@@ -200,6 +202,7 @@ async function packAndStore(
       origin,
       ...extraFields,
       ...marks,
+      ...(only.length === 0 && hasChosenProviders ? { allowsAnyone: true as const } : {}),
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
       ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
@@ -217,7 +220,7 @@ async function packAndStore(
       job,
       trace,
       archive: { ...blob, files: count, ...notes, ...(warnings.length > 0 && { uploadWarnings: warnings }) },
-      ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
+      ...restrictionField(only),
       spec: {
         ...specOf(
           submission,

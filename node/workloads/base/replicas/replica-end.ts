@@ -34,8 +34,9 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
   // If the job had such restrictions, its outcome already names them.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return namedEndDetail(outcome, members)
   const { matched, answered, refusals = [] } = funnel ?? {}
+  const { restriction } = outcome
   if (refusals.length === 0)
-    return matched === 0 && answered === 0
+    return matched === 0 && answered === 0 && restriction === undefined
       ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
   const refusalTexts = refusals.map(({ code, count, ...refusal }) => {
@@ -43,5 +44,5 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
       code === RefusalCode.price ? (obstacleText(refusal) ?? priceDetail(refusal)) : rewordMismatch(refusal)
     return `${count} × ${refusalLabel(code)}${detail === '' ? '' : ` (${detail})`}`
   })
-  return `no provider accepts it: ${refusalTexts.join(', ')}`
+  return `no provider accepts it: ${refusalTexts.join(', ')}${restriction === undefined ? '' : `; ${restriction}`}`
 }
