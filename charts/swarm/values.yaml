@@ -27,7 +27,7 @@ pool:
   tolerations: []
 
 # process: passes the Pod Security level `restricted`, and serves you and your friends.
-# full: a privileged pod, which can also serve strangers.
+# full: a privileged pod, which can also serve strangers. It then confines itself, or refuses them if it cannot.
 sandbox: process
 # me, friends, everyone, or peer IDs.
 allow: friends

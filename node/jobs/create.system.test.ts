@@ -93,6 +93,7 @@ async function folder(t: ExecutionContext): Promise<TestFolder> {
         mdns: false,
         allow: '*',
         only: 'anyone',
+        confine: false,
         ...(bootstrap === '' ? {} : { bootstrap }),
         ...flags
       }

@@ -83,6 +83,8 @@ export interface CreateNodeOptions {
   outside?: Outside
   /** If this node is a deputy, the peer ID of its host. */
   deputyHost?: string | undefined
+  /** Why the node could not be confined, if it should have been. */
+  confinementProblem?: string | undefined
   overrides?: NodeOverrides & PoolOverrides
 }
 
@@ -415,6 +417,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     proofs,
     measured,
     settings,
+    confinementProblem: options.confinementProblem,
     alerts,
     audit,
     tokens,

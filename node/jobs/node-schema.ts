@@ -93,6 +93,10 @@ export const ProviderSchema = z.object({
     .describe('stronger sandboxes that do not work here, strongest first'),
   notOffered: z.string().optional().describe('why this machine is not offered'),
   notOfferedCode: z.string().optional().describe('the same as a code, such as `disabled`, `paused` or `disk-full`'),
+  strangersRefused: z
+    .object({ code: z.enum(['needs-restart', 'cannot-confine']), reason: z.string() })
+    .optional()
+    .describe('`allow` includes strangers, but the node refuses them because it runs as root and is not confined'),
   isOwnerOnly: z
     .boolean()
     .optional()

@@ -26,7 +26,10 @@ const ENGINE_TESTS = [
   'testnet/examples/serve',
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
-const CONFINED_TESTS = [...local('confined', 'confined-offer'), ...cli('grant/grant', 'start/confined')]
+const CONFINED_TESTS = [
+  ...local('confined', 'confined-offer'),
+  ...cli('grant/grant', 'start/confined', 'start/strangers')
+]
 const MANAGED_NETWORK_TESTS = [
   ...cli('network/managed'),
   ...local('removal'),

@@ -60,6 +60,7 @@ async function setUp(t: ExecutionContext) {
   writeFileSync(requirements, planted.package)
   const env = testnetEnvironment({
     ...makeIndex(join(network.dir, 'wheels'), [{ name: planted.package, version: '1.0', text: 'value = 1\n' }]),
+    SWARM_CONFINE: 'false',
     ...confineSetting('provider'),
     TMPDIR: temporary,
     SWARM_DATA_DIR: dataDir,

@@ -172,6 +172,8 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...roleSettings,
       ...(role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
+      // Providers allow everyone, but a testnet has no strangers. An empty value gives a test the real default.
+      SWARM_CONFINE: 'false',
       ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }

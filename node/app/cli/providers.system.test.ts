@@ -19,6 +19,7 @@ function setUp(t: ExecutionContext, name: string, more: NodeJS.ProcessEnv = {}) 
     SWARM_NETWORK: `known-${process.pid}`,
     SWARM_PROFILE: 'testnet',
     SWARM_ONLY: 'anyone',
+    SWARM_CONFINE: 'false',
     SWARM_MDNS: 'false',
     SWARM_NAME: name,
     SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',

@@ -1854,6 +1854,13 @@ export interface ProviderState {
   notOffered?: string | undefined
   /** the same as a code, such as `disabled`, `paused` or `disk-full` */
   notOfferedCode?: string | undefined
+  /** `allow` includes strangers, but the node refuses them because it runs as root and is not confined */
+  strangersRefused?:
+    | {
+        code: 'needs-restart' | 'cannot-confine'
+        reason: string
+      }
+    | undefined
   /** it serves only its owner, who has yet to confirm its recovery from a damaged file */
   isOwnerOnly?: boolean | undefined
   /** set while it is paused or outside its hours */

@@ -29,7 +29,8 @@ interface Flags {
 function needsHostNamespace(command: string, args: readonly string[], flags: Flags): boolean {
   if (command === 'swarm start') return flags.detach !== true && flags.dryRun !== true
   if (command === 'swarm setup') return flags.remove === true
-  return command === 'swarm key new' || (command === 'swarm config set' && args.join(' ') === 'confine false')
+  const line = [command, ...args].join(' ')
+  return command === 'swarm key new' || ['swarm config set confine false', 'swarm config unset confine'].includes(line)
 }
 
 /**
@@ -49,7 +50,7 @@ export async function stopFollowingLinks(command: string, args: readonly string[
     throw (await import('./errors.ts')).internalError(
       'ERR_DATA_DIR_LINK',
       `this command cannot be protected from links in ${dataDir}`,
-      'end the node with `kill`, and run `swarm config set confine false`'
+      'end the node with `kill`, and run `swarm config unset confine`'
     )
   const python = tool('python3')
   const ownCommandLine = [execPath, ...execArgv.filter((word) => word !== '--'), '--', ...argv.slice(1)]

@@ -91,6 +91,6 @@ if __name__ == "__main__":
         sys.stderr.write(
             f"error: this command cannot be protected from links in {sys.argv[1]} ({error.strerror}). "
             "It needs Linux 5.14 and the right to mount; "
-            "otherwise end the node with `kill`, and run `swarm config set confine false`\n"
+            "otherwise end the node with `kill`, and run `swarm config unset confine`\n"
         )
         sys.exit(EXIT_INTERNAL)

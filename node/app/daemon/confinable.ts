@@ -1,6 +1,6 @@
 /**
- * Checks whether a node can be confined. Used at startup, by `swarm doctor`, and when confinement is suggested to a new
- * provider.
+ * Checks whether a node should be confined, and whether it can be. Used at startup, by `swarm doctor`, and when
+ * confinement is suggested to a new provider.
  */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -9,8 +9,23 @@ import { stateDir } from '../../core/config/paths.ts'
 import { isOnNetworkFileSystem } from '../../core/disk/shared-folder.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { INSTALLED_IN } from '../../core/installation.ts'
+import { needsConfinement, type StrangersRefused, strangersRefused } from '../../core/offering/confinement.ts'
+import { isRoot } from '../../machine/privileged/host/user.ts'
+import { privateNetworkOf } from '../../network/members/tickets.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+
+/** Whether a start with these settings confines the node although its owner has not asked for that. */
+export function isConfinedByDefault(config: Config): boolean {
+  if (config.confine !== undefined) return false
+  return needsConfinement({ ...config, hasRoot: isRoot(), isPrivate: privateNetworkOf(config) !== undefined })
+}
+
+/** Whether the next start will refuse strangers, as far as that is known without a trial. */
+export async function expectedRefusal(config: Config): Promise<StrangersRefused | undefined> {
+  const problem = isConfinedByDefault(config) ? await confinementBlocker(config) : undefined
+  return problem === undefined ? undefined : strangersRefused(problem)
+}
 
 /**
  * Returns the reason why a node with these settings cannot be confined, or undefined if it can. Has no side effects.

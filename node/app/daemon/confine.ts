@@ -1,11 +1,12 @@
 /**
- * The last part of `swarm start` that runs as root when `confine` is set. Builds the confinement plan, then execs the
+ * The last part of `swarm start` that runs as root in a confined start. Builds the confinement plan, then execs the
  * monitor: the privileged process that starts the confined node.
  */
 import { existsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { SwarmError } from '../../../protocol/errors.ts'
 import { GIVEN_COPY } from '../../core/code/copies.ts'
 import type { Config, LoadedConfig } from '../../core/config/index.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
@@ -42,10 +43,13 @@ import { makeOwnFolder } from '../http/socket.ts'
 import { importRootSettings } from '../setup/confinement.ts'
 import { restartCommand } from './again.ts'
 import { confinementBlocker } from './confinable.ts'
+import { tryConfined } from './confined-trial.ts'
 import { packStart } from './confined-start.ts'
+import { saveEarlierGrants } from './earlier-grants.ts'
 import { withOwnLayers } from './own-layers.ts'
 import { ownerInputs } from './owner-inputs.ts'
 
+const CANNOT_CONFINE = 'this node cannot be confined: '
 const MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
 const MONITOR = fileURLToPath(new URL('../../machine/privileged/monitor/main.ts', import.meta.url))
 const BUNDLED_MONITOR = join(CODE_FOLDER, 'bundle', 'monitor.js')
@@ -70,6 +74,22 @@ export async function execMonitor(loaded: LoadedConfig, socket: string, env: Nod
   return process.execve(process.execPath, argv, { ...env, [MONITOR_PLAN_VARIABLE]: JSON.stringify(plan) })
 }
 
+/**
+ * Confines a node that serves strangers, if a trial shows that its jobs and GPUs still work then. Resolves only if it
+ * stays unconfined, with the reason.
+ */
+export async function confineIfPossible(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const problem = await tryConfined(loaded.config, env)
+  if (problem !== undefined) return problem
+  try {
+    return await execMonitor({ ...loaded, config: { ...loaded.config, confine: true } }, socket, env)
+  } catch (error) {
+    // The trial has its own directories, so the plan can still refuse those of this node.
+    if (!(error instanceof SwarmError) || error.code !== 'ERR_CANNOT_CONFINE') throw error
+    return error.message.replace(CANNOT_CONFINE, '')
+  }
+}
+
 async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<MonitorConfig> {
   const { dataDir } = loaded.config
   checkUsable(dataDir)
@@ -85,6 +105,7 @@ async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.Proce
   takeOwnership(dataDir)
   const filesystemView = buildFilesystemView(makePaths(config, policy, inputs.readOnly, env))
   await makeOwnFolder(dirname(socket))
+  await saveEarlierGrants(dataDir)
   importRootSettings(dataDir, loaded)
   const hostDir = join(dataDir, 'host')
   const uid = nodeUidOf(dataDir)
@@ -204,6 +225,7 @@ function nodeVariables(dataDir: string): NodeJS.ProcessEnv {
 }
 
 function cannotConfineError(problem: string): CliError {
-  const hint = 'to run it unconfined, leave out --confine and SWARM_CONFINE, and run: swarm config set confine false'
-  return internalError('ERR_CANNOT_CONFINE', `this node cannot be confined: ${problem}`, hint)
+  const hint =
+    'to run it as root, without serving strangers, leave out --confine and SWARM_CONFINE, and run: swarm config unset confine'
+  return internalError('ERR_CANNOT_CONFINE', CANNOT_CONFINE + problem, hint)
 }

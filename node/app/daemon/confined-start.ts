@@ -14,6 +14,7 @@ export interface StartState {
   loaded: LoadedConfig
   socket: string
   stderrIs?: StderrKind
+  confinementProblem?: string | undefined
 }
 
 type PackedStart = StartState & Record<'stdout' | 'stderr', Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>>

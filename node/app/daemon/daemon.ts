@@ -31,6 +31,8 @@ interface DaemonOptions {
   stderrIs?: StderrKind
   /** If the node is a deputy, the peer ID of its host. */
   deputyHost?: string | undefined
+  /** Why the node could not be confined, if it should have been. */
+  confinementProblem?: string | undefined
   /** Called before the API listens and workloads resume. */
   onCreated?: (node: SwarmNode) => Promise<void>
   /** Called once the API is listening, with the sink of the node's log. */
@@ -40,7 +42,7 @@ interface DaemonOptions {
 /** Resolves with the exit code when the node has ended. */
 export async function runDaemon(
   loaded: LoadedConfig,
-  { socket, stderr, deputyHost, onCreated, onReady, ...outputOptions }: DaemonOptions
+  { socket, stderr, deputyHost, confinementProblem, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
@@ -60,6 +62,7 @@ export async function runDaemon(
       version: swarmVersion(),
       outside: openOutside(config),
       deputyHost,
+      confinementProblem,
       onSlowStart: (notice) => err.line(notice)
     })
   )

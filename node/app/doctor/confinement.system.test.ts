@@ -20,20 +20,23 @@ const NEEDS = `[needs confinement${missing && `: ${missing}`}]`
 const check = async (flags: object, env = process.env) =>
   await confinement.run({ ...loadConfig({ dataDir, ...flags }, process.env), env, nodeRuns: false })
 
-it(`${NEEDS} it is recommended to providers for strangers and to relays, and the trial leaves nothing`, async (t) => {
+it(`${NEEDS} it is announced to providers for strangers and recommended to relays, and the trial leaves nothing`, async (t) => {
   t.deepEqual(await check({}), [])
-  for (const flags of [{ allow: '*' }, { offer: false, announce: '/ip4/127.0.0.1/tcp/4101' }]) {
-    const [{ text = '', fix = '' } = {}] = await check(flags)
-    t.regex(text, /a trial without root passed/)
-    t.regex(fix, /config set confine true/)
-  }
+  t.regex((await check({ allow: '*' }))[0]?.text ?? '', /gives up root at its next start/)
+  t.regex(
+    (await check({ allow: '*', confine: false }))[0]?.text ?? '',
+    /serves strangers, and runs as root, as you chose/
+  )
+  const [{ text = '', fix = '' } = {}] = await check({ offer: false, announce: '/ip4/127.0.0.1/tcp/4101' })
+  t.regex(text, /a trial without root passed/)
+  t.regex(fix, /config set confine true/)
   t.deepEqual([dataDir, join(stateDir(), 'trials', String(process.pid))].filter(existsSync), [])
 })
 
-it(`${NEEDS} it is not recommended if the node does not start, and is an error if it is set in vain`, async (t) => {
+it(`${NEEDS} a failed trial keeps strangers out, and it is an error if it is set in vain`, async (t) => {
   // A node is never shown a directory that contains the homes.
   const [found] = await check({ allow: '*' }, { ...process.env, SSL_CERT_DIR: '/' })
-  t.regex(found?.text ?? '', /a trial without root failed: .*would expose/)
+  t.regex(found?.text ?? '', /strangers are refused.*would expose/)
   t.is(found?.fix, '')
   t.like(await check({ confine: true, notify: 'desktop' }), [{ severity: 'error' }])
 })

@@ -77,7 +77,7 @@ export function checkConfigPatch(path: string, patch: Partial<Config>): void {
 
 function patchedSettings(path: string, patch: Partial<Config>): Record<string, unknown> {
   if ((patch.sandbox ?? 'full') !== 'full' && hasRootSettings(dirname(path)))
-    throw new ConfigError('sandbox', '', '`swarm config set confine false` first', {
+    throw new ConfigError('sandbox', '', '`swarm config unset confine` first', {
       problem: 'a confined node needs the full sandbox'
     })
   const next = readSavedSettings(path)

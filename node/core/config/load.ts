@@ -135,7 +135,7 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
 }
 
 /**
- * A confined node runs without root, but can write its data directory. Only `swarm config set confine false` can end
+ * A confined node runs without root, but can write its data directory. Only `swarm config` can end
  * confinement, because otherwise a node running as root would trust files that the confined one wrote. Also warns about
  * root-only settings that were changed in config.json.
  */
@@ -144,7 +144,7 @@ function enforceConfinement(
   fileSettings: Record<string, unknown>,
   rootSettings: Record<string, unknown>
 ): void {
-  if (!config.confine)
+  if (config.confine !== true)
     throw new ConfigError(variableOf('confine'), 'false', '`swarm config set confine false` without it', {
       problem: `it cannot turn off the confinement of ${config.dataDir}`
     })

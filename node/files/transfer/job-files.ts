@@ -241,6 +241,11 @@ export class JobFiles {
     return [...this.#records.keys()]
   }
 
+  /** The jobs that have not ended, as far as these files tell without the journal. */
+  unfinished(): JobRecord[] {
+    return [...this.#records.values()].filter(({ job }) => existsSync(this.#file(job, ENV_FILE)))
+  }
+
   /** Reads the program's environment variables. Rejects once they are deleted. */
   async env(job: JobId): Promise<Record<string, string>> {
     return JSON.parse(await readFile(this.#file(job, ENV_FILE), 'utf8')) as Record<string, string>

@@ -70,7 +70,8 @@ const CapabilitiesSchema = z.object({
   withoutNccl: z.array(ShortText).exactOptional(),
   maxSlots: z.int(),
   egress: z.enum(['', 'internet']),
-  builds: z.boolean()
+  builds: z.boolean(),
+  strangersRefused: z.string().max(MAX_REASON_CHARS).exactOptional()
 })
 export type PoolProviderCapabilities = z.infer<typeof CapabilitiesSchema>
 

@@ -72,7 +72,11 @@ export class PoolNode implements PoolRole {
   settings({ poolProblem: _, ...baseSettings }: ProviderSettings): ProviderSettings {
     const { config, ownerLink } = this.#parts
     const { max, idle: idleMs, startTimeout: startTimeoutMs, maxTime: maxTimeMs } = this.#file
-    const { isolation: __, ...offer } = this.#reportedCapabilities?.offer ?? this.#expectedCapabilities
+    const {
+      isolation: __,
+      strangersRefused: ___,
+      ...offer
+    } = this.#reportedCapabilities?.offer ?? this.#expectedCapabilities
     return {
       ...baseSettings,
       together: [],
@@ -88,6 +92,12 @@ export class PoolNode implements PoolRole {
 
   get isolation(): Isolation {
     return (this.#reportedCapabilities?.offer ?? this.#expectedCapabilities).isolation
+  }
+
+  get strangersRefused(): PoolRole['strangersRefused'] {
+    const reason = this.#reportedCapabilities?.offer.strangersRefused
+    if (reason === undefined) return undefined
+    return { code: 'cannot-confine', reason: `a provider of this pool reports: ${reason}` }
   }
 
   get about(): PoolRole['about'] {

@@ -227,7 +227,11 @@ export class PoolProvider implements PoolRole {
  * The capabilities that this provider reports to its pool. Returns undefined while some GPUs are withheld from jobs,
  * since that is not representative of the pool's next provider.
  */
-function capabilitiesOf({ settings, isolation = FULL_ISOLATION }: ProviderView): PoolProviderCapabilities | undefined {
+function capabilitiesOf({
+  settings,
+  isolation = FULL_ISOLATION,
+  strangersRefused
+}: ProviderView): PoolProviderCapabilities | undefined {
   const { units, versions, maxSlots = 1, egress = '', builds = false, withheld = [], together, withoutNccl } = settings
   return withheld.length > 0
     ? undefined
@@ -238,6 +242,7 @@ function capabilitiesOf({ settings, isolation = FULL_ISOLATION }: ProviderView):
         maxSlots,
         egress,
         builds,
+        ...(strangersRefused && { strangersRefused: strangersRefused.reason.slice(0, MAX_REASON_CHARS) }),
         ...(together && { together }),
         ...(withoutNccl && { withoutNccl })
       }

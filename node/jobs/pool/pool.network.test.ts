@@ -42,3 +42,20 @@ test('a provider outlives its pool until an offline requester has its result, ev
   t.regex(readdirSync(join(network.dir, 'results'), { recursive: true }).join(), /made-by.txt/)
   await soon(() => cluster.slots.size === 0)
 })
+
+test('a pool refuses strangers once one of its providers does', async (t) => {
+  const { stage, started, end } = gate()
+  const { network, owner, pool, cluster, soon } = await testPool(t, { stage })
+  await pool.provider.set({ allow: ['*'] })
+  await owner.submit(await network.submission(undefined, ONE))
+  await started
+  t.is(pool.provider.view().strangersRefused, undefined)
+  const { provider } = cluster.providers[0]!
+  const view = provider.view.bind(provider)
+  provider.view = () => ({ ...view(), strangersRefused: { code: 'cannot-confine', reason: 'it needs flock' } })
+  end()
+  await soon(() => pool.provider.view().strangersRefused?.reason.includes('it needs flock') === true)
+  const sam = await network.start('sam', 'requester')
+  const { job } = await sam.submit(await network.submission(undefined, { ...ONE, only: pool.peer, waitMs: 0 }))
+  t.like(await sam.wait(job), { outcome: { cause: 'no-provider' } })
+})

@@ -282,6 +282,7 @@ export class TestNetwork {
         listen: '/ip4/127.0.0.1/tcp/0',
         mdns: false,
         allow: '*',
+        confine: false,
         ...(bootstrap.length === 0 ? {} : { bootstrap: bootstrap.join(',') }),
         ...omitUndefined({ only: only || undefined }),
         ...otherFlags

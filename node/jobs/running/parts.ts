@@ -74,6 +74,8 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   /** Limits how much each provider may be paid. */
   trust: TrustNode
   settings: ProviderSettings
+  /** Why the node could not be confined, if it should have been. */
+  confinementProblem: string | undefined
   hosting: Hosting
   /** Warnings for the owner. */
   alerts: Pick<Alerts, 'views'>

@@ -2,6 +2,7 @@
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PoolAction, PoolView } from '../../../protocol/pool/types.ts'
+import type { StrangersRefused } from '../../core/offering/confinement.ts'
 import type { Isolation } from '../../machine/privileged/isolation.ts'
 import type { Provider } from '../node.ts'
 
@@ -18,6 +19,8 @@ export interface PoolRole {
   readonly notOffered?: string | undefined
   /** The isolation of the pool's providers. */
   readonly isolation?: Isolation
+  /** Set if the pool's providers refuse strangers, so that it would start them in vain. */
+  readonly strangersRefused?: StrangersRefused | undefined
   /** Pool details that the node includes in its check-in with its owner. */
   readonly about: { pool?: PoolView; poolOf?: PeerId }
   readonly warnings?: string[]

@@ -24,7 +24,10 @@ import type {
   ProviderView
 } from '../node.ts'
 import { savedOffer } from '../saved-offer.ts'
-import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
+import { EVERYBODY, servesFriends, withSelf } from '../../core/offering/allowed.ts'
+import { needsConfinement, type StrangersRefused, strangersRefused } from '../../core/offering/confinement.ts'
+import { isRoot } from '../../machine/privileged/host/user.ts'
+import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 import { publicName } from '../../core/text/public-name.ts'
 import { lifetimeOf } from '../../core/offering/lifetime.ts'
 import { OfferTimes } from '../../core/offering/times.ts'
@@ -121,6 +124,7 @@ export class ProviderSide implements Provider {
         notOfferedCode: code,
         closed,
         hours,
+        strangersRefused: this.#strangersRefused,
         isOwnerOnly: this.#isOwnerOnly || undefined
       })
     }
@@ -128,6 +132,22 @@ export class ProviderSide implements Provider {
 
   get #isolation(): ProviderView['isolation'] {
     return this.#parts.poolRole?.isolation ?? this.#parts.hosting.host.isolation
+  }
+
+  get #strangersRefused(): StrangersRefused | undefined {
+    const { config, closedNetwork, confinementProblem, poolRole } = this.#parts
+    const { allow } = this.#settings
+    const sandbox = this.#isolation?.sandbox
+    if (sandbox === undefined || !allow.includes(EVERYBODY)) return undefined
+    const isExposed = needsConfinement({
+      confine: config.confine,
+      offer: this.#isOfferEnabled,
+      sandbox,
+      allow,
+      hasRoot: isRoot() && !isConfined(),
+      isPrivate: closedNetwork !== undefined
+    })
+    return isExposed ? strangersRefused(confinementProblem) : poolRole?.strangersRefused
   }
 
   #isOwnService({ job, requester }: LeaseView): boolean {
@@ -308,11 +328,13 @@ export class ProviderSide implements Provider {
       )
   }
 
-  /** Narrows the owner's allowlist to the peers for whom this sandbox is safe enough. */
+  /** Narrows the owner's allowlist to the peers for whom this node and its sandbox are safe enough. */
   #audience(): Pick<ProviderSettings, 'allow' | 'friends' | 'owners'> {
     const { self, people } = this.#parts
     const owners = [self, ...people.owners, ...people.marked]
-    const wanted = { ...this.#settings, allow: people.expandAllowed(this.#settings.allow) }
+    const allowed = people.expandAllowed(this.#settings.allow)
+    const withoutStrangers = allowed.flatMap((entry) => (entry === EVERYBODY ? owners : entry))
+    const wanted = { ...this.#settings, allow: this.#strangersRefused === undefined ? allowed : withoutStrangers }
     const { allow, friends } = narrowAudience(wanted, this.#isolation, { owners, friends: people.friendly })
     // A friend who is allowed only by peer id is still charged as a friend.
     const friendsAllowedById = people.friendly.filter((peer) => allow.includes(peer) && !friends.includes(peer))

@@ -153,6 +153,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),
         ...clockWarnings(clock),
         ...(isConfined() ? [...(handover()?.warnings ?? []), ...lateDriverWarnings()] : []),
+        ...(provider.strangersRefused === undefined ? [] : [provider.strangersRefused.reason]),
         ...this.parts.promises.warnings,
         ...maintainers.warnings,
         ...priceWarnings(this.parts.interpreter.state.provider.live, this.parts.self),

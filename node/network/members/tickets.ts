@@ -2,7 +2,10 @@
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Access, Refusal } from '../../../protocol/network/members/access.ts'
 import type { NetworkId, Ticket } from '../../../protocol/network/members/records.ts'
-import type { ClosedNetwork } from '../../core/networks/networks.ts'
+import type { Config } from '../../core/config/index.ts'
+import { membershipIn } from '../../core/config/membership.ts'
+import { readProjectKey } from '../../core/config/project-key.ts'
+import { type ClosedNetwork, knownNetwork } from '../../core/networks/networks.ts'
 import type { NetworkAccess } from '../../core/state/schemas.ts'
 
 /** The part of a node's `ManagedNetwork` that tokens, project keys and friend invitations use. */
@@ -14,6 +17,16 @@ export interface Tickets {
   issueTicket(terms: Pick<Ticket, 'label' | 'key' | 'role' | 'endsAt'>): Uint8Array
   revokeTickets(label: string): void
   showTicket(ticket: Uint8Array): void
+}
+
+/** The network of a node with these settings, if it is private. */
+export function privateNetworkOf(config: Config): ClosedNetwork | undefined {
+  const projectKey = config.projectKey === undefined ? undefined : readProjectKey(config.projectKey)
+  const membership = membershipIn(config)
+  return (
+    knownNetwork(config.dataDir, config.network) ??
+    networkOpenedBy((projectKey ?? membership)?.secret, projectKey?.seed ?? membership?.key)
+  )
 }
 
 /**

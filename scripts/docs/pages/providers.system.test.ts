@@ -57,7 +57,7 @@ page('docs/providers/offer-a-machine.md', {
   }
 })
 
-page('docs/providers/confinement.md', { machine })
+page('docs/providers/confinement.md', { machine, prepare: ({ at }) => at().run('unset SWARM_CONFINE SWARM_ALLOW') })
 
 page('docs/providers/without-root.md', {
   machine,

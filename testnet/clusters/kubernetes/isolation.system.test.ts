@@ -41,7 +41,7 @@ test(`${NEEDS} without Landlock, a pod serves only its owner`, async (t) => {
 test(`${NEEDS} privileged pods with a CPU limit run a job together in the full sandbox`, async (t) => {
   const cluster = await clusterOf(t)
   await cluster.kubectl('label', 'namespace/default', 'pod-security.kubernetes.io/enforce-')
-  const { laptop } = await releaseOf(t, 'full', { sandbox: 'full', allow: 'everyone' })
+  const { laptop } = await releaseOf(t, 'full', { sandbox: 'full', allow: 'everyone', env: { SWARM_CONFINE: false } })
   const script = `cat /run/secrets/swarm/token 2>&1; python -c "${ALL_RANKS}"`
   const stdout = await laptop.ok('run', '-y', '--nodes', '2', '--isolation', 'full', '--', 'sh', '-c', script)
   t.regex(stdout, /token: No such file/)

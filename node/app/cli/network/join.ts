@@ -15,7 +15,7 @@ import { findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { waitForAdmission } from './admission.ts'
 import { type NetworkTarget, tryNetwork } from './enter.ts'
 import { networkKindOf } from './network.ts'
@@ -67,7 +67,9 @@ export async function joinNetwork(invocation: Invocation<object>, argument: stri
   if (connectedPeers === 0) for (const { address, reason } of joinFailures) err.line(plain(`  ${address}: ${reason}`))
   if (connectedPeers === 0 && name !== DEFAULT_NETWORK) err.line(noPeersHint(status))
   const { offering, allow } = status.provider.settings
-  if (name === OPEN_NETWORK && offering && allow.includes(EVERYBODY))
+  const { strangersRefused } = status.provider
+  if (strangersRefused !== undefined) warn(err, plain(strangersRefused.reason))
+  else if (name === OPEN_NETWORK && offering && allow.includes(EVERYBODY))
     err.line(
       'this machine accepts jobs from everyone, so strangers can now run jobs here; to stop that: swarm provider set --disallow everyone'
     )

@@ -61,15 +61,15 @@ test('only what is not known is asked', async (t) => {
   t.is((await start([])).asked, 0, 'a node that has run before goes on as it did')
 })
 
-test('after a trial has passed, Enter confines a new provider, and silence does not', async (t) => {
+test('after a trial has passed, Enter confines a new provider, and a no or silence keeps the default', async (t) => {
   for (const [word, confine] of [
     ['', true],
-    ['n', false],
-    [undefined, false]
+    ['n', undefined],
+    [undefined, undefined]
   ] as const) {
     const { load, start } = setUp(t, true)
     t.is((await start(['2', 'n', word])).asked, 3)
-    t.like(load(), { config: { confine }, sources: { confine: word === undefined ? 'default' : 'file' } })
+    t.is(load().config.confine, confine)
   }
 })
 

@@ -7,6 +7,7 @@ import { type Config, configFileOf, type LoadedConfig, patchConfigFile } from '.
 import { chooseNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
+import { isConfinedByDefault } from '../../daemon/confinable.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import { waitForFirstPeer } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -36,7 +37,7 @@ interface PromptDeps {
 const DEFAULT_DEPS: PromptDeps = {
   ask: askConsent,
   canOffer: process.platform === 'linux' && process.getuid?.() === 0,
-  tryConfined: async (config) => await (await import('../../doctor/confined-trial.ts')).tryConfined(config)
+  tryConfined: async (config) => await (await import('../../daemon/confined-trial.ts')).tryConfined(config)
 }
 
 /** Prompts before a node's first start. Returns true if an answer was saved to config.json. */
@@ -62,7 +63,9 @@ export async function askBeforeStart(
   // Offer confinement only if the user answered the previous prompt, so that a script that passes flags for the others
   // is not blocked.
   const isAttended = (shouldAskNetwork ? network : allowChoice) !== undefined
-  if (isAttended && isProvider && sources.confine === 'default') await offerConfinement(err, config, deps)
+  const chosen = { ...config, allow: allowChoice === undefined ? config.allow : [allowChoice] }
+  if (isAttended && isProvider && config.confine === undefined && !isConfinedByDefault(chosen))
+    await offerConfinement(err, config, deps)
   return allowChoice !== undefined || network !== undefined
 }
 
@@ -130,8 +133,9 @@ async function offerConfinement(err: Sink, config: Config, { ask, tryConfined }:
   err.line(err.colors.bold('Confine the node?'))
   err.line('  It then runs without root, and sees only those of your directories that your own jobs name.')
   const confine = await ask(err, 'Yes or no? [Y/n]', YES_NO, true, AbortSignal.timeout(PROMPT_TIMEOUT_MS))
-  if (confine !== undefined) patchConfigFile(configFileOf(config.dataDir), { confine })
-  const changeHint = `to change that later: swarm config set confine ${confine !== true}`
+  // A no is not saved, because `false` would later let the node serve strangers as root.
+  if (confine === true) patchConfigFile(configFileOf(config.dataDir), { confine })
+  const changeHint = `to change that later: swarm config ${confine === true ? 'unset confine' : 'set confine true'}`
   err.line(confine === undefined ? `no answer: the node keeps root; ${changeHint}` : changeHint)
 }
 

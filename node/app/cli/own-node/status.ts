@@ -5,7 +5,7 @@ import { withheldText } from '../../../lease/gpus/withheld.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import type { QueuedView } from '../../../jobs/node-schema.ts'
 import { isDirect } from '../../../network/direct.ts'
-import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
+import { changeAllowed, EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
 import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connectToAnyRelease } from '../../connection/connect.ts'
@@ -24,6 +24,7 @@ import { type Output, printJson, type Sink, warn } from '../../terminal/output.t
 import { CONFIRM_COMMAND } from '../../../core/state/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
+import type { StrangersRefused } from '../../../core/offering/confinement.ts'
 import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 import { poolLine } from '../../format/pools.ts'
 import { dataHostsText } from '../../../core/offering/data-hosts.ts'
@@ -200,7 +201,12 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
       provider.isOwnerOnly === true
         ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM_COMMAND}`
         : owner === undefined
-          ? allowText(settings.allow, peer, settings.friends?.length, provider.isolation)
+          ? allowText(
+              acceptedBy(settings.allow, provider.strangersRefused),
+              peer,
+              settings.friends?.length,
+              provider.isolation
+            )
           : joinedMachineAllowText(provider, peer),
     banned: (settings.banned ?? []).join('\n')
   }
@@ -216,6 +222,11 @@ function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: 
     : `only from ${images.map(plain).join(', ')}`
   const { usedBytes, maxBytes } = imageSpace
   return `${from}; ${heldImages.length} ready, ${bytes(usedBytes)} of ${bytes(maxBytes)}`
+}
+
+/** The owner's allowlist, with friends in place of everyone while the node refuses strangers. */
+export function acceptedBy(allow: readonly string[], refusal: StrangersRefused | undefined): readonly string[] {
+  return refusal === undefined ? allow : changeAllowed(allow, [FRIENDS], [])
 }
 
 /**
@@ -240,8 +251,9 @@ export function allowText(allow: readonly string[], self: string, machines = 0, 
 }
 
 /** Like `allowText`, for a machine that joined with a join token. */
-function joinedMachineAllowText({ settings: { allow }, isolation }: NodeStatus['provider'], self: string): string {
-  const audience = sandboxAudience(isolation)
+function joinedMachineAllowText(provider: NodeStatus['provider'], self: string): string {
+  const allow = acceptedBy(provider.settings.allow, provider.strangersRefused)
+  const audience = sandboxAudience(provider.isolation)
   if (audience === 'owner') return 'only its owner, because jobs can read your files here'
   if (audience === 'anyone' && allow.includes(EVERYBODY)) return 'everybody'
   const ownerAndFriends = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}`

@@ -233,8 +233,8 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
         : `${running.join(', ')} still running`
     )
   for (const key of result.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
-  const { allow } = (await responseJson(client.provider.$get())).settings
-  if (allow.includes('*'))
+  const { settings, strangersRefused } = await responseJson(client.provider.$get())
+  if (settings.allow.includes('*') && strangersRefused === undefined)
     output.err.line('this machine accepts jobs from everyone, so a banned user can return with a new key; see --allow')
 }
 

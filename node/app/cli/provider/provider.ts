@@ -16,7 +16,7 @@ import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
-import { allowText, nodeOfferFields } from '../own-node/status.ts'
+import { acceptedBy, allowText, nodeOfferFields } from '../own-node/status.ts'
 import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
 export interface ProviderFlags {
@@ -45,7 +45,10 @@ export async function showProvider(invocation: Invocation<unknown>): Promise<voi
   const { output } = invocation
   const client = await connect(invocation)
   if (output.json) return printJson(output, await responseJson(client.provider.$get()))
-  printFields(output.out, nodeOfferFields(output.out, await responseJson(client.status.$get())))
+  const status = await responseJson(client.status.$get())
+  const { strangersRefused } = status.provider
+  printFields(output.out, nodeOfferFields(output.out, status))
+  if (strangersRefused !== undefined) warn(output.err, plain(strangersRefused.reason))
 }
 
 /** Changes the running node, if there is one, and config.json for later starts. */
@@ -75,7 +78,7 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   if (client !== undefined) checkChargeable(saved, patch)
   if (flags.sandbox !== undefined)
     await (await import('./sandbox.ts')).setSandbox(flags.sandbox, node, client, output.err)
-  const view = client === undefined ? undefined : await responseJson(client.provider.$patch({ json: patch }))
+  let view = client === undefined ? undefined : await responseJson(client.provider.$patch({ json: patch }))
   try {
     patchConfigFile(file, savedOffer(savedPatch))
   } catch (cause) {
@@ -83,29 +86,43 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     const message = `changed for the running node only, not for later starts: ${file} cannot be written (${(cause as Error).message})`
     throw internalError('ERR_CONFIG_FILE', message, 'free up disk space, then repeat the command', { cause })
   }
+  const affectsAudience = (patch.allow ?? patch.offering) !== undefined
+  if (client !== undefined && affectsAudience && view?.strangersRefused?.code === 'needs-restart')
+    view = await (await import('./confine.ts')).restartToConfine(client, patch, node.dataDir, output.err)
   if (patch.offering === true && view?.settings.offering === false && view.closed === undefined)
     throw internalError(
       'ERR_NOT_OFFERED',
       `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
       'see `swarm doctor`; the node checks again every few minutes'
     )
+  const newConfig = { ...saved, ...savedOffer(savedPatch) }
+  const strangersRefused =
+    view === undefined
+      ? await (await import('../../daemon/confinable.ts')).expectedRefusal(newConfig)
+      : view.strangersRefused
   // Print new warnings: a node that was not a provider only now finds out which limits its sandbox cannot enforce.
   if (client !== undefined && (patch.offering === true || view?.settings.currency !== undefined))
     for (const warning of (await responseJson(client.status.$get())).warnings)
-      if (previousStatus?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
+      if (previousStatus?.warnings.includes(warning) !== true && warning !== strangersRefused?.reason)
+        warn(output.err, plain(warning))
+  if (affectsAudience && strangersRefused !== undefined) warn(output.err, plain(strangersRefused.reason))
   if (patch.endIdleMs && (view?.isolation?.sandbox ?? 'full') !== 'full')
     warn(output.err, "--end-idle spares jobs that share this host's network: without root, downloads cannot be seen")
   if (patch.powerLimit !== undefined)
     for (const unit of view?.settings.withheld ?? []) warn(output.err, `not offered: ${plain(withheldText(unit))}`)
   if (output.json)
-    return printJson(output, { patch: { ...patch, sandbox: flags.sandbox }, applied: client !== undefined, file })
+    return printJson(output, {
+      patch: { ...patch, sandbox: flags.sandbox },
+      applied: client !== undefined,
+      file,
+      strangersRefused
+    })
   const { err } = output
   if (patch.allow !== undefined)
     err.line(
-      `accepts jobs from: ${allowText(patch.allow, previousStatus?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
+      `accepts jobs from: ${allowText(acceptedBy(patch.allow, strangersRefused), previousStatus?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
     )
   const { currency } = previousStatus?.provider.settings ?? configuredPrice(saved)
-  const newConfig = { ...saved, ...savedOffer(savedPatch) }
   const affectsPrice = (flags.price ?? flags.chargeFriends ?? patch.allow ?? patch.offering) !== undefined
   if (affectsPrice && (patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
     err.line(

@@ -18,6 +18,7 @@ const NEEDS = missing ? ` [needs ${missing}]` : ''
 const LOOPBACK = {
   SWARM_PROFILE: 'testnet',
   SWARM_ONLY: 'anyone',
+  SWARM_CONFINE: 'false',
   SWARM_NETWORK: 'bucket-output',
   SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
   SWARM_MDNS: 'false',

@@ -22,6 +22,7 @@ const COPY = ['--', 'sh', '-c', 'cp $SWARM_DATA/d/a $SWARM_OUTPUT/a']
 const LOOPBACK = {
   SWARM_PROFILE: 'testnet',
   SWARM_ONLY: 'anyone',
+  SWARM_CONFINE: 'false',
   SWARM_NETWORK: 'buckets',
   SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
   SWARM_MDNS: 'false',

@@ -3,6 +3,7 @@ import { type Config, givenFlags, loadConfig } from '../../../core/config/index.
 import { bareTimeWarnings } from '../../../core/config/options.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { FIRST_START, firstStartAt } from '../../../core/offering/lifetime.ts'
+import { isConfinedByDefault } from '../../daemon/confinable.ts'
 import { resumeStart, type StartState } from '../../daemon/confined-start.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
 import { responseJson, apiClient } from '../../http/client.ts'
@@ -58,9 +59,9 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
-  if (config.confine) await (await import('../../setup/confinement.ts')).excludeConfinedNode(config.dataDir)
+  if (config.confine === true) await (await import('../../setup/confinement.ts')).excludeConfinedNode(config.dataDir)
   checkOwnership(config.dataDir)
-  if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
+  if (config.confine === true) await (await import('../../daemon/confine.ts')).checkConfinable(config)
   const hasNewToken = await takeJoinToken(loadedConfig, env, output.err)
   if (hasNewToken) loadedConfig = loadConfig(configFlags, env)
   if (membershipIn(loadedConfig.config) !== undefined) {
@@ -71,21 +72,24 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
     const { askBeforeStart } = await import('../network/questions.ts')
     if (await askBeforeStart(output.err, loadedConfig)) loadedConfig = loadConfig(configFlags, env)
   }
+  const shouldConfine = isConfinedByDefault(loadedConfig.config)
+  if (shouldConfine) output.err.line('this node serves strangers; testing whether it can give up root …')
   if (flags.detach === true) return await startDetached(invocation, config, socket)
   // An update with npm or git runs no other code of the new version.
   const serviceWarning = new Service(config.dataDir).upgrade()
   if (serviceWarning !== undefined) warn(output.err, serviceWarning)
   loadedConfig = await withFreePort(loadedConfig, output.err)
-  if (!loadedConfig.config.confine)
-    return await runNode(
-      { loaded: { ...loadedConfig, config: withSafeLayers(loadedConfig.config) }, socket },
-      output,
-      flags
-    )
-  const { execMonitor, checkConfinable } = await import('../../daemon/confine.ts')
-  // The user has just enabled confinement at a prompt, so it has not been checked yet.
-  if (!config.confine) await checkConfinable(loadedConfig.config)
-  return await execMonitor(loadedConfig, socket, env)
+  if (loadedConfig.config.confine === true) {
+    const { execMonitor, checkConfinable } = await import('../../daemon/confine.ts')
+    // The user has just enabled confinement at a prompt, so it has not been checked yet.
+    if (config.confine !== true) await checkConfinable(loadedConfig.config)
+    return await execMonitor(loadedConfig, socket, env)
+  }
+  const confinementProblem = shouldConfine
+    ? await (await import('../../daemon/confine.ts')).confineIfPossible(loadedConfig, socket, env)
+    : undefined
+  const loaded = { ...loadedConfig, config: withSafeLayers(loadedConfig.config) }
+  return await runNode({ loaded, socket, confinementProblem }, output, flags)
 }
 
 async function runNode({ loaded, ...startOptions }: StartState, output: Output, flags: CommonFlags): Promise<number> {

@@ -36,6 +36,7 @@ onProvider(
         SWARM_NETWORK: `update-${process.pid}`,
         SWARM_PROFILE: 'testnet',
         SWARM_ONLY: 'anyone',
+        SWARM_CONFINE: 'false',
         SWARM_MDNS: 'false',
         SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
         ...more

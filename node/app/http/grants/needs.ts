@@ -101,7 +101,7 @@ export const GRANTS_BY_ROUTE: Readonly<Record<string, (body: unknown) => Promise
 export function grantOwnerAt(path: string): string | undefined {
   if (path === '/v1/data/buckets/login') return BUCKET_LOGIN
   const [, , kind = '', name = ''] = path.split('/')
-  return Object.hasOwn(OWNER_KINDS, kind) ? `${OWNER_KINDS[kind as keyof typeof OWNER_KINDS]} ${name}` : undefined
+  return Object.hasOwn(OWNER_KINDS, kind) ? ownerNamed(kind as keyof typeof OWNER_KINDS, name) : undefined
 }
 
 /** Grants for directories that are uploaded, and for the git files that determine what is excluded. */
@@ -147,7 +147,7 @@ function inputGrants({ inputs, from }: { inputs: string[]; from: string }): Requ
  * Read grants for files. While there are too many, the deepest directories that cover several paths replace those
  * paths.
  */
-function fileGrants(filePaths: string[]): RequestedGrant[] {
+export function fileGrants(filePaths: string[]): RequestedGrant[] {
   const paths = new Set(filePaths)
   for (let depth = filePaths.reduce((most, path) => Math.max(most, path.split('/').length), 0); depth > 1; depth--) {
     const groups = Map.groupBy(paths, (path) => path.split('/', depth).join('/'))
@@ -181,10 +181,14 @@ function forRequestOnly(wanted: RequestedGrant[]): RequestedGrant[] {
   return wanted.map((one) => ({ ...one, isBrief: true }))
 }
 
-function jobsOwner(termMs: number): NonNullable<GrantNeeds['heir']> {
+export function jobsOwner(termMs: number): NonNullable<GrantNeeds['heir']> {
   return { owner: 'jobs', endsAt: Date.now() + termMs + GRANT_RETENTION_MS }
 }
 
 function ownedByName(kind: keyof typeof OWNER_KINDS, { name }: { name: string }, wanted: RequestedGrant[]): GrantNeeds {
-  return { wanted, heir: { owner: `${OWNER_KINDS[kind]} ${name}` } }
+  return { wanted, heir: { owner: ownerNamed(kind, name) } }
+}
+
+export function ownerNamed(kind: keyof typeof OWNER_KINDS, name: string): string {
+  return `${OWNER_KINDS[kind]} ${name}`
 }

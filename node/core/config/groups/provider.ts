@@ -32,12 +32,12 @@ export const provider = {
     description:
       'Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet and your local network, and at worst run any command as you'
   }),
-  confine: setting<boolean>({
+  confine: optional<boolean>({
     kind: kinds.boolean,
-    default: false,
+    defaultText: 'if it serves strangers',
     topic: 'common',
     description:
-      'Run the node without root and with home directories hidden, beside a small monitor that keeps root; it stays on until `swarm config set confine false`'
+      'Run the node without root and with home directories hidden, beside a small monitor that keeps root; it stays on until `swarm config unset confine`, and false lets it serve strangers as root'
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,

@@ -5,7 +5,7 @@ import { systemClock } from '../../../core/clock.ts'
 import { setOwnerReserveMib } from '../../../core/disk/disk-space.ts'
 import { setWindowsDrive } from '../../../machine/disk.ts'
 import { publicName } from '../../../core/text/public-name.ts'
-import { checkNetworkNotLost, knownNetwork } from '../../../core/networks/networks.ts'
+import { checkNetworkNotLost } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { membershipIn, membershipFile } from '../../../core/config/membership.ts'
 import { readProjectKey } from '../../../core/config/project-key.ts'
@@ -15,7 +15,7 @@ import { EventLog } from '../../../core/events/events.ts'
 import { MachineUsage } from '../../../core/usage/machine.ts'
 import { MonthlyTraffic } from '../../../core/usage/traffic.ts'
 import { NO_METRICS } from '../../../core/events/metrics.ts'
-import { networkOpenedBy } from '../../../network/members/tickets.ts'
+import { privateNetworkOf } from '../../../network/members/tickets.ts'
 import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { migrate } from '../../migrations/migrate.ts'
@@ -60,9 +60,7 @@ export async function openFoundation(
   /** Set if this node is a provider that joined with a token. */
   const membership = membershipIn(inputConfig)
   /** The secret and addresses of the configured network, if it is private. */
-  const closedNetwork =
-    knownNetwork(inputConfig.dataDir, inputConfig.network) ??
-    networkOpenedBy((projectKey ?? membership)?.secret, projectKey?.seed ?? membership?.key)
+  const closedNetwork = privateNetworkOf(inputConfig)
   if (closedNetwork === undefined) checkNetworkNotLost(inputConfig.dataDir, inputConfig.network)
   warnings.push(...takeMissingFileWarnings(inputConfig.dataDir))
   const config: Config = { ...inputConfig, name: inputConfig.name || publicName(self) }

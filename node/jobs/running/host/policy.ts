@@ -24,7 +24,7 @@ const MAX_LINKS = 40
  * @throws PolicyError
  */
 export async function policyOf(config: Settings): Promise<Policy> {
-  const { dataDir, environmentsDir, confine: isConfined } = config
+  const { dataDir, environmentsDir, confine: isConfined = false } = config
   const roots = [...new Set([defaultDataDir(), dataDir].map((dir) => resolve(dir, 'environments')))]
   // Layers are the built Python environments. Other nodes on this machine trust the shared layers directory, so a
   // confined node gets its own.

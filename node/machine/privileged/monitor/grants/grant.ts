@@ -8,6 +8,9 @@ export type Access = 'read' | 'write'
 /** The socket for grant requests. It is in the data directory's `host/` folder, which the node cannot see. */
 export const SOCKET_NAME = 'grants.sock'
 
+/** The grants for work that is older than the confinement. The first confined start writes this file to `host/`. */
+export const EARLIER_GRANTS_FILE = 'earlier-grants.json'
+
 /** The owner of grants that were added manually with `swarm grant add`. */
 export const MANUAL_GRANT_OWNER = 'swarm grant'
 
@@ -39,6 +42,8 @@ export interface Grant {
   /** For a grant requested with `isBrief`, the client process. The grant ends at the latest when that process exits. */
   holder?: ProcessId | undefined
 }
+
+export type EarlierGrant = RequestedGrant & Pick<Grant, 'owner' | 'endsAt'>
 
 export type GrantRequest =
   | { type: 'list' }

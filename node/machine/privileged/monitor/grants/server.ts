@@ -20,6 +20,7 @@ const SOCKET_UID = 0x7ffffffe
 export async function serveGrants(options: GrantOptions): Promise<{ close: () => Promise<void> }> {
   const table = new GrantTable(options)
   await table.restore()
+  await table.adoptEarlier()
   let queue: Promise<unknown> = Promise.resolve()
   const enqueue = <T>(work: () => Promise<T>): Promise<T> => {
     const done = queue.then(work)

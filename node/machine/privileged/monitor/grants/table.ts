@@ -3,11 +3,18 @@
  * restart.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { open, rename, writeFile } from 'node:fs/promises'
+import { open, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { identifyProcess, isAlive } from '../../host/process-table.ts'
 import { isWithin } from '../../host/within.ts'
-import { MANUAL_GRANT_OWNER, covers, type Grant, type GrantRequest } from './grant.ts'
+import {
+  MANUAL_GRANT_OWNER,
+  covers,
+  EARLIER_GRANTS_FILE,
+  type EarlierGrant,
+  type Grant,
+  type GrantRequest
+} from './grant.ts'
 import { hostState } from './host-state.ts'
 import { MOUNT_PROGRAM, type MountOptions, Mounts } from './mounts.ts'
 import { forbiddenGrantReason, manualOnlyReason, resolveLinks } from './paths.ts'
@@ -60,6 +67,17 @@ export class GrantTable {
     await this.#saveAndMount(
       grants.filter((grant) => !grant.holder && !forbiddenGrantReason(grant, this.#dataDir, this.#rootPrograms))
     )
+  }
+
+  /** Adds the grants for work that is older than the confinement, once. */
+  async adoptEarlier(): Promise<void> {
+    const file = join(dirname(this.#file), EARLIER_GRANTS_FILE)
+    if (!existsSync(file)) return
+    for (const { owner, endsAt, ...grant } of JSON.parse(readFileSync(file, 'utf8')) as EarlierGrant[])
+      await this.#add({ type: 'add', owner, endsAt, wanted: [grant], pid: process.pid }).catch((error: Error) =>
+        process.stderr.write(`warning: ${owner}: ${error.message}\n`)
+      )
+    await rm(file)
   }
 
   async sweep(): Promise<void> {

@@ -18,7 +18,7 @@ import { detectResources } from '../../machine/gpu/resources.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { CLI_ARGV } from '../connection/background.ts'
-import { confinementBlocker } from '../daemon/confinable.ts'
+import { confinementBlocker } from './confinable.ts'
 import { responseJson, apiClient } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 
