@@ -66,7 +66,7 @@ export async function callNode(
   const server = createServer((request, response) => {
     const [, , first, id, what] = (request.url ?? '').replace(/\?.*/, '').split('/')
     const answer = async (): Promise<unknown> => {
-      if (first === 'privacy') return {}
+      if (first === 'privacy' || first === 'status') return {}
       if (first === 'run') return { job: String(jobs.push(await run((await json(request)) as Asked)) - 1) }
       const { view, log, output } = jobs[Number(id)] as Ran
       if (what === 'logs') return log
@@ -74,7 +74,10 @@ export async function callNode(
         return { providers: [{ folder: output, missing: false, reason: '' }], output, log: join(output, 'log.txt') }
       return what === 'advice' ? { lines: [] } : { ...view, job: id }
     }
-    void answer().then((body) => response.end(typeof body === 'string' ? body : JSON.stringify(body)))
+    answer().then(
+      (body) => response.end(typeof body === 'string' ? body : JSON.stringify(body)),
+      (error: unknown) => response.writeHead(500).end(`${request.url}: ${String(error)}`)
+    )
   })
   await once(server.listen(join(root, 'node')), 'listening')
   t.teardown(() => {
