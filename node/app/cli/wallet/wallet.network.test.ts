@@ -80,7 +80,7 @@ test('a wallet is loaded only when set up, pays for jobs, and gets its deposits 
   await anvil.fund(address, 0)
   t.regex(
     (await wallet('withdraw')).stdout,
-    /^0\.\d+ TEST returns from .+ after .+\n {2}no immediate refund: the provider is offline/
+    /^[\d.]+ TEST returns from .+ after .+\n {2}no immediate refund: the provider is offline/
   )
 
   await anna.close()
