@@ -6,7 +6,7 @@ const page = pagesOn({
   requesters: ['laptop', 'workstation'],
   hasGpus: true,
   areFriends: false,
-  env: (name) => ({ SWARM_PRICE_MICRO_PER_GPU_HOUR: name === 'anna' ? '500000' : '200000' })
+  env: (name) => ({ SWARM_ONLY: '', SWARM_PRICE_MICRO_PER_GPU_HOUR: name === 'anna' ? '500000' : '200000' })
 })
 
 async function prepare({ at }: Reader): Promise<void> {
@@ -27,12 +27,6 @@ async function occupyGpu({ at, stage }: Reader): Promise<void> {
     .then(() => stage.swarm(stage.requester, 'job', 'stop', 'busy'))
 }
 
-page('docs/guides/scheduling.md', {
-  namesProviders: true,
-  prepare,
-  before: { '--wait 1h': occupyGpu },
-  after: () => released
-})
 page('docs/guides/privacy.md', {
   namesProviders: true,
   prepare: async (reader) => {
@@ -40,4 +34,11 @@ page('docs/guides/privacy.md', {
     reader.at().save('~/patients/visits.csv', 'id,age\n1,42\n')
   },
   after: ({ at }) => at().run('swarm only anyone')
+})
+// The page above has allowed strangers.
+page('docs/guides/scheduling.md', {
+  namesProviders: true,
+  prepare,
+  before: { '--wait 1h': occupyGpu },
+  after: () => released
 })
