@@ -87,7 +87,7 @@ export interface Commit extends AttemptRef {
   storage: PeerId[]
   /** The program's container image, if any, with its display name. */
   image?: Dataset | undefined
-  /** A copy without the job's content, which members show to tunnel relays. Absent: they show this Commit. */
+  /** A copy without the job's content, which members show to tunnel relays. A single member needs none. */
   relayCommit?: Signed<Commit> | undefined
   /** Set if this Commit changes the members or the lead of a running attempt. Revisions count from 1. */
   amendment?: { revision: number; lost: Loss[] }

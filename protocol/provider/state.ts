@@ -227,7 +227,7 @@ type InitialMember = typeof NEW_MEMBER
 /** The volatile state of this member in one lease. A restart loses it, but also ends the lease. */
 export interface MemberState extends InitialMember {
   prepared?: { publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints
-  /** The signed envelope of the Commit, which is presented to relays. */
+  /** The signed envelope of the Commit's `relayCommit`, which is presented to relays. */
   commitBytes?: Uint8Array
   joinedMono?: number
   /** The Ray token of the attempt, once it is known. */

@@ -80,7 +80,7 @@ function changeMesh(
     ({ peer }) => [peer, transition.at.monoMs] as const
   )
   transition.updateMember(lease, { heard: { ...heard, ...Object.fromEntries(resetTimes) } })
-  const { bytes: commit } = relayCommit ?? message
+  const commit = relayCommit?.bytes
   if (joinedMono === undefined) return commit && transition.updateMember(lease, { commitBytes: commit })
   transition.effects.push({
     type: 'changeMembers',

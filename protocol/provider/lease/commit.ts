@@ -66,7 +66,7 @@ function commit(transition: Transition, row: LeaseRow, message: Signed<Commit>):
   })
   reportIntroductionUse(transition, row)
   transition.send(row.requester, leaseOf(transition.row(lease) ?? row))
-  const { bytes } = message.body.relayCommit ?? message
+  const bytes = message.body.relayCommit?.bytes
   transition.updateMember(lease, {
     ...(bytes === undefined ? {} : { commitBytes: bytes }),
     beatMono: mono,

@@ -59,10 +59,7 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
     return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: true })
   }
   const commit = commitOf(transition, uncommittedJob, grants)
-  // Members present the Commit to relays. If the job's audience is restricted, they get a redacted copy for that
-  // (`relayCommit`).
-  if (grants.length > 1 && transition.audience(uncommittedJob) !== undefined)
-    commit.relayCommit = redactForRelays(transition, commit)
+  if (grants.length > 1) commit.relayCommit = redactForRelays(transition, commit)
   transition.record({
     type: 'requester/committed',
     job: id,
@@ -215,7 +212,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   }
 }
 
-/** A redacted Commit for relays. They accept any valid Commit, and need only its grants and terms. */
+/** The Commit that members show to tunnel relays, which need only its grants and terms. */
 export function redactForRelays(
   { context, at }: Transition,
   { job, attempt, members, head, driver, terms }: Commit

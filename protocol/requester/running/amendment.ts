@@ -121,9 +121,7 @@ function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Me
     delegates: [...new Set([driver, ...originals.map(({ peer }) => peer)])],
     amendment: { revision: revisionOf(gang.commit) + 1, lost }
   }
-  return transition.audience(job) === undefined
-    ? commit
-    : { ...commit, relayCommit: redactForRelays(transition, commit) }
+  return { ...commit, relayCommit: redactForRelays(transition, commit) }
 }
 
 /** Sends the latest Commit to the members that have not acknowledged it. */
