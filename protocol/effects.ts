@@ -45,7 +45,8 @@ export type Effect =
   /** Replaces a timer with the same key. */
   | { type: 'setTimer'; key: string; afterMs: number }
   | { type: 'clearTimer'; key: string }
-  | { type: 'advertise'; advert: ResourceAdvert }
+  /** Gives the advert to the peers in `audience` alone. Without one, stores it on the DHT. */
+  | { type: 'advertise'; advert: ResourceAdvert; audience?: PeerId[] }
   | { type: 'pool'; action: PoolAction }
   /**
    * Finds matching providers, in the DHT and among remembered peers: a random sample, or with `byPrice` the cheapest.

@@ -1,6 +1,7 @@
 /** Waits until requesters discover the providers of a testnet, which takes a moment in a new network. */
 import { responseJson, type ApiClient } from '../../node/app/http/client.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
+import { isWelcome } from '../../protocol/provider/bidding/offer.ts'
 import type { NodePlan } from './plan.ts'
 import { START_POLL_MS, until } from './process.ts'
 import { TestnetError } from './command.ts'
@@ -27,7 +28,7 @@ const MINIMAL_NEEDS = {
 }
 
 /**
- * Resolves when every requester finds all running providers that offer resources.
+ * Resolves when every requester finds all running providers that offer it resources.
  * @throws TestnetError ERR_TESTNET_TIMEOUT
  */
 export async function waitForProviders(
@@ -36,11 +37,11 @@ export async function waitForProviders(
   timeoutMs: number
 ): Promise<void> {
   const running = testnet.nodes.filter((node) => testnet.running(node))
-  const offering = await Promise.all(
-    running.map(async (node) => (await testnet.status(node))?.provider.settings.offering === true)
-  )
-  const expectedCount = offering.filter(Boolean).length
+  const statuses = await Promise.all(running.map(async (node) => await testnet.status(node)))
+  const offers = statuses.flatMap((status) => (status?.provider.settings.offering ? [status.provider.settings] : []))
   for (const node of requesters) {
+    const peer = (await testnet.status(node))?.peer ?? ''
+    const expectedCount = offers.filter((offer) => offer.allow.includes('*') || isWelcome(offer, peer)).length
     const search = async (): Promise<true | undefined> => {
       const found = await responseJson(
         testnet

@@ -109,7 +109,7 @@ export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel):
 /** Summarises a provider search. It finds only adverts, and a provider that accepts no jobs publishes none. */
 export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'>, connected: number): string {
   if (seen > 0 || connected === 0) return `${count(seen, 'provider')} seen, ${matched} match`
-  return `connected to ${count(connected, 'node')}, but no provider is available; providers that are paused or outside their hours are not listed`
+  return `connected to ${count(connected, 'node')}, but no provider is available; providers that are paused, are outside their hours or do not accept your jobs are not listed`
 }
 
 /** One line for each kind of refusal, the most frequent first. */

@@ -42,7 +42,7 @@ export interface OwnState {
   isGuest: boolean
 }
 
-/** The minimal report: only what this provider's public advert or a bid would also reveal to this peer. */
+/** The minimal report: only what this provider's advert or a bid would also reveal to this peer. */
 export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): Report {
   const { settings } = status.provider
   const isTemporary = isGuest || settings.exitsAt !== undefined || POOL_OF_NOTE in settings.notes

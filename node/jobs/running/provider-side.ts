@@ -6,6 +6,7 @@ import { join, sep } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
+import { advertAudience } from '../../../protocol/provider/bidding/advert.ts'
 import { isLive, LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { Egress, EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
@@ -321,7 +322,9 @@ export class ProviderSide implements Provider {
       }
     })
     interpreter.report({ type: 'contacts', contacts })
-    p2p.subscribe(offering || closed !== undefined ? subscriptionTopics(this.#settings) : [])
+    // Every connected peer sees the topics, which name the GPU models and the region.
+    const mayShowTopics = contacts.isPrivate === true || advertAudience(effectiveSettings) === undefined
+    p2p.subscribe(mayShowTopics && (offering || closed !== undefined) ? subscriptionTopics(this.#settings) : [])
     if (offering !== wasOffering)
       this.#parts.events.emit(
         offering ? { event: 'provider:offered' } : { event: 'provider:withdrawn', reason, isPlanned }

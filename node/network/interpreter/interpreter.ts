@@ -268,7 +268,7 @@ export class Interpreter<S, R extends JournalRecord> {
       case 'publish':
         return this.#outbox.publish(effect.topics, effect.body, effect.ttlMs)
       case 'advertise':
-        return this.#outbox.advertise(effect.advert)
+        return this.#outbox.advertise(effect.advert, effect.audience)
       case 'lookup':
         return this.#outbox.lookup(effect)
       case 'setTimer':

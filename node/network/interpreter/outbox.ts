@@ -88,10 +88,10 @@ export class Outbox {
     })
   }
 
-  advertise(advert: ResourceAdvert): void {
+  advertise(advert: ResourceAdvert, audience?: readonly PeerId[]): void {
     const { network, events } = this.#options
     const { seq, ttlMs } = advert
-    this.#track(network.advertise(this.#seal(advert, ttlMs))).then(
+    this.#track(network.advertise(this.#seal(advert, ttlMs), audience)).then(
       (holders) => events.emit({ event: 'advert:stored', seq, holders, ttlMs }),
       (error: unknown) => events.emit({ event: 'advert:failed', seq, reason: reasonOf(error) })
     )

@@ -32,7 +32,7 @@ export interface Network {
   send(to: PeerId, channel: Channel, envelope: Uint8Array): Promise<void>
   publish(topics: string[], envelope: Uint8Array): Promise<number>
   subscribers?(topic: string): PeerId[]
-  advertise(advert: Uint8Array): Promise<number>
+  advertise(advert: Uint8Array, audience?: readonly PeerId[]): Promise<number>
   lookup(
     needs: Requirements,
     limit: number,

@@ -126,6 +126,7 @@ test.serial('a node survives garbage on every protocol and serves other peers', 
   const protocols = [
     '/swarm/market/1.0.0',
     '/swarm/mesh/1.0.0',
+    '/swarm/advert-exchange/1.0.0',
     '/swarm/advert/1.0.0',
     '/swarm/job/1.0.0',
     '/swarm/kad/1.0.0',

@@ -9,6 +9,7 @@ import { createAdvertHolder, createAdvertReader } from './adverts/advert-holder.
 import { ADVERT_PROTOCOL } from './adverts/advert-wire.ts'
 import { createAdverts } from './adverts/adverts.ts'
 import { createAdvertClient } from './adverts/advert-client.ts'
+import { RESTRICTED_ADVERT_PROTOCOL, RestrictedAdverts } from './adverts/restricted.ts'
 import { createBans } from './peers/bans.ts'
 import { createChannels } from './channels.ts'
 import { createClosestFinder } from './closest.ts'
@@ -186,7 +187,18 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   })
   const advertReader = createAdvertReader({ network, verify, wallMs })
   const advertHolder = createAdvertHolder({ store: createAdvertStore(), reader: advertReader, limiter, bans, wallMs })
+  const restrictedAdverts = new RestrictedAdverts({
+    self: identity.peer,
+    onForeign: options.onForeignAdvert,
+    reader: advertReader,
+    limiter,
+    bans,
+    wallMs,
+    openStream,
+    contacts: options.contacts ?? (() => [])
+  })
   const adverts = createAdverts({
+    restricted: restrictedAdverts,
     self: identity.peer,
     onForeign: options.onForeignAdvert,
     closest,
@@ -219,10 +231,12 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   node.addEventListener('peer:connect', ({ detail: peer }) => {
     views.seen(peer.toString())
     adverts.repair()
+    restrictedAdverts.onConnected(peer.toString())
   })
   node.addEventListener('peer:disconnect', ({ detail: peer }) => {
     channels.forget(peer.toString())
     livenessMonitor.forget(peer.toString())
+    restrictedAdverts.onDisconnected(peer.toString())
     closest.reset()
     handlers.peerDown(peer.toString())
   })
@@ -250,6 +264,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       await joinerMemory.start()
       await channels.start()
       await serve(ADVERT_PROTOCOL, advertHolder.serve, 16)
+      await serve(RESTRICTED_ADVERT_PROTOCOL, (stream, from) => restrictedAdverts.serve(stream, from), 16)
       // The limit is high because each browser connection to a job takes one stream.
       await serve(JOB_PROTOCOL, (stream, from) => handlers.stream(stream, from), 192)
       await serve(BLOB_PROTOCOL, (stream, from) => handlers.blobStream(stream, from), 32)
@@ -267,6 +282,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       livenessMonitor.stop()
       joinerMemory.stop()
       admission.stop()
+      restrictedAdverts.stop()
       tableRefresh.stop()
       const stopServices = async (): Promise<void> => {
         await Promise.all([gossipRepair.stop(), topicPeering.stop(), reach.stop(), joiner.stop(), adverts.stop()])
@@ -305,7 +321,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     onPeerSlow: (handler) => {
       handlers.peerSlow = handler
     },
-    advertise: (advert) => adverts.advertise(advert),
+    advertise: (advert, audience) =>
+      audience === undefined ? adverts.advertise(advert) : restrictedAdverts.advertise(advert, audience),
     lookup: adverts.lookup,
     learn: (peer, addrs) => peerMemory.learn(peer, addrs),
     addrsOf: (peer) => peerMemory.addrsOf(peer),

@@ -58,6 +58,8 @@ export interface P2pOptions {
   mayRelay?: () => boolean
   /** Whether this node connects to a peer. Default: yes. */
   mayDial?: (peer: PeerId) => boolean
+  /** The machines of this node's owner and of friends. Lookups ask them for adverts that are not in the DHT. */
+  contacts?: () => readonly PeerId[]
   /** Called with an advert that is signed with this node's key, but was not published by this node. */
   onForeignAdvert?: (advert: Signed<ResourceAdvert>) => void
   /** Detects this host's NAT behavior for UDP, and provides the same service to peers. */

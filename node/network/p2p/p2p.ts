@@ -81,11 +81,12 @@ export interface P2p {
   /** Calls `handler` every second for a peer whose messages are overdue, although it or its kernel still responds. */
   onPeerSlow(handler: (peer: PeerId) => void): void
   /**
-   * Publishes a signed advert in the DHT, replacing the previous one. Resolves with the number of nodes that stored it.
+   * Publishes a signed advert, replacing the previous one. Resolves with the number of nodes that stored it.
+   * @param audience the only peers that get it. Without one, it is stored in the DHT
    */
-  advertise(advert: Uint8Array): Promise<number>
+  advertise(advert: Uint8Array, audience?: readonly PeerId[]): Promise<number>
   /**
-   * Finds matching providers in the DHT and among remembered ones, and verifies their adverts.
+   * Finds matching providers in the DHT, among remembered ones and among contacts, and verifies their adverts.
    * @param asked providers to leave out of `unfit`, because they are asked directly and give their own reasons
    * @param byPrice whether to return the cheapest instead of a random sample
    */

@@ -1,10 +1,10 @@
 /**
  * Publishes this node's advert: every 5 s right after startup, then at half of its TTL, and as a tombstone when the
- * node stops offering.
+ * node stops offering. Only peers that may run jobs here get it.
  */
 import { MAX_ADVERT_BYTES } from '../../advert/store.ts'
 import { sealedBytesOf } from '../../messages/codec.ts'
-import type { ResourceAdvert } from '../../messages/messages.ts'
+import type { PeerId, ResourceAdvert } from '../../messages/messages.ts'
 import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { imagesNote } from '../../fit/image.ts'
@@ -16,6 +16,7 @@ import type { Transition } from '../transition.ts'
 import { egressNote } from '../demands.ts'
 import type { WalletInfo } from '../../payment/policy.ts'
 import { listPrice } from '../price.ts'
+import { isWelcome } from './offer.ts'
 
 /** Key of the timer for the next advert. */
 export const ADVERT_TIMER = 'provider/advert'
@@ -23,13 +24,25 @@ export const ADVERT_TIMER = 'provider/advert'
 /** Adverts are sent often, so notes are kept short. */
 const MAX_NOTE_CHARS = 200
 
-/** Applies new settings. Publishes a new advert, or a tombstone if nothing is offered any more. */
+/** The peers that get the advert. Undefined if the provider serves everybody, and so stores it on the DHT. */
+export function advertAudience(settings: ProviderSettings): PeerId[] | undefined {
+  const { allow, friends = [] } = settings
+  if (allow.includes('*')) return undefined
+  return [...new Set([...allow, ...friends])].filter((peer) => isWelcome(settings, peer))
+}
+
+/** Applies new settings. A tombstone withdraws the advert if nothing is offered any more, or from its former place. */
 export function changeSettings(transition: Transition, settings: ProviderSettings): void {
-  const wasOffering = transition.state.live.settings?.offering ?? false
+  const previous = transition.state.live.settings
+  if (previous?.offering === true && !(settings.offering && isPublic(previous) === isPublic(settings)))
+    advertise(transition, previous, 0)
   transition.updateLive({ settings, announceMono: transition.at.monoMs })
-  if (settings.offering) return announce(transition)
-  transition.clearTimer(ADVERT_TIMER)
-  if (wasOffering) advertise(transition, settings, 0)
+  if (settings.offering) announce(transition)
+  else transition.clearTimer(ADVERT_TIMER)
+}
+
+function isPublic(settings: ProviderSettings): boolean {
+  return advertAudience(settings) === undefined
 }
 
 /** Applies a new wallet, and republishes if the chain changed, since a paid provider's advert names it. */
@@ -76,7 +89,8 @@ function advertise(transition: Transition, settings: ProviderSettings, ttlMs: nu
     freeUnits: freeUnits(transition, settings).length,
     ttlMs
   } as const
-  transition.effects.push({ type: 'advertise', advert: fittedAdvert(advert) })
+  const audience = advertAudience(settings)
+  transition.effects.push({ type: 'advertise', advert: fittedAdvert(advert), ...(audience && { audience }) })
 }
 
 /** Drops addresses, worst first, until the advert fits the size limit of DHT servers. */

@@ -92,7 +92,7 @@ for (const [title, needed, offered, code, asked, have] of [
     '80GB..',
     '40GB'
   ],
-  ['not allowed', {}, { allow: ['somebody'] }, 'not-allowed', REQUESTER, '1 allowed'],
+  ['not allowed', {}, { allow: ['somebody'] }, 'not-allowed', REQUESTER, 'others only'],
   [
     'no GPU at all',
     { gpus: { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 0 } },

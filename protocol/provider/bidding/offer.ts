@@ -268,7 +268,9 @@ export function requestProblem(
     const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
     const fits = settings?.closedBy !== undefined && fitProblem(transition, settings, from, body.needs) === undefined
     const later = fits && closureFor(settings, body.needs, transition.at.wallMs)
-    return { code: RefusalCode.draining, field, have: closedText(settings), retryAfterMs: 0, ...later }
+    // When the machine is offered again concerns only those who may use it.
+    const have = closedText(settings !== undefined && isWelcome(settings, from) ? settings : undefined)
+    return { code: RefusalCode.draining, field, have, retryAfterMs: 0, ...later }
   }
   const problem = fitProblem(transition, settings, from, body.needs)
   if (problem !== undefined) return problem
@@ -303,7 +305,7 @@ export function refusedJobProblem({ refusedJobs = [] }: ProviderLive, job: JobId
 
 export function requesterProblem(settings: ProviderSettings, from: PeerId): RefusalReason | undefined {
   if (isWelcome(settings, from)) return undefined
-  return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
+  return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: 'others only' }
 }
 
 /** A node that has never been a provider has not detected its units. */

@@ -91,3 +91,18 @@ test('a Commit from another peer, or without a hold, is refused', (t) => {
   bench.hear(REQUESTER, commitOf([signedBy(bench.self, { ...grant.body, attempt: 7 })], { attempt: 7 }))
   t.like(bench.sent('refusal')[0]?.body, { of: 'commit', code: 'unknown' })
 })
+
+test('a member shows relays the redacted Commit, and never the full one', (t) => {
+  const redacted = new Uint8Array([1])
+  for (const bytes of [redacted, undefined]) {
+    const bench = new Bench()
+    const grants = [bench.granted(), new Bench(bob).granted()]
+    const relayCommit = bytes && { ...signedBy(REQUESTER, commitOf(grants)), bytes }
+    const message = { ...signedBy(REQUESTER, commitOf(grants, { relayCommit })), bytes: new Uint8Array([2]) }
+    bench.prepared().feed({ type: 'message', message, via: 'direct' })
+    t.deepEqual(
+      bench.did('joinMesh').map(({ commit }) => commit),
+      [bytes]
+    )
+  }
+})

@@ -34,3 +34,22 @@ test('a member that blames data sets or requirements that the job does not have 
     }
   }
 })
+
+test("the Commit for relays has nothing of the job's content", (t) => {
+  const blob = { sha256: 'marker', sizeBytes: 9 }
+  const dataset = { name: 'marker', manifest: blob, sizeBytes: 9 }
+  const content = {
+    name: 'marker',
+    command: ['marker'],
+    archive: blob,
+    requirements: blob,
+    data: [dataset],
+    image: dataset
+  }
+  const script = new Script().offered(['p1', 'p2'], specOf(content, { nodes: 2 }))
+  for (const peer of script.job().awards) script.grant(peer)
+  const { commit } = script.job()
+  t.like(commit, content)
+  t.is(commit?.relayCommit?.body.members.length, 2)
+  t.notRegex(JSON.stringify(commit?.relayCommit), /marker/)
+})

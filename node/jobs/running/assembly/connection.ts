@@ -68,6 +68,10 @@ export async function connect(
       maintainers.attach(node)
       managed.attach(node)
     },
+    contacts: () => {
+      const { mine, friends, banned } = link.stateOf().requester.contacts
+      return [...mine, ...Object.keys(friends)].filter((peer) => !banned.includes(peer))
+    },
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
       twins.recordAdvert(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })

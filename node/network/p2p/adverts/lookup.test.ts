@@ -19,6 +19,7 @@ test('a lookup does not wait for two holders that never answer', async (t) => {
         ? new Promise(() => {})
         : { adverts: [advert.bytes], seen: 1, matched: 1, cursor: '' }),
     shardSizes: new Map(),
+    restricted: { collect: async () => {}, list: () => [] },
     remembered: () => [],
     remember: () => {}
   }

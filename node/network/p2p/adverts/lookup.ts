@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { advertMismatch, areEnough, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { nodesToSeek } from '../../../../protocol/fit/total.ts'
-import { lookupKeys } from '../../../../protocol/advert/keys.ts'
+import { advertKeys, lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { compareForJob, pick } from '../../../../protocol/advert/sample.ts'
 import {
   AdvertSearch,
@@ -22,9 +22,12 @@ import {
   type ResourceAdvert,
   type Signed
 } from '../../../../protocol/messages/messages.ts'
+import { unlessAborted } from '../../../core/shared-work.ts'
+import { settleWithin } from '../../../core/waiting.ts'
 import type { AdvertReader } from './advert-holder.ts'
 import type { HolderClient } from './advert-client.ts'
 import { type AdvertReply, MAX_KEYS } from './advert-wire.ts'
+import type { RestrictedAdverts } from './restricted.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { reasonOf } from '../errors.ts'
 import type { LookupResult } from '../p2p.ts'
@@ -37,12 +40,15 @@ const MAX_EXPLAINED = 256
 const REQUEST_TIMEOUT_MS = 3000
 /** Once all but two holders have responded, the lookup ends after this idle timeout. */
 const STRAGGLER_MS = 400
+/** How long a lookup that has found others waits for contacts. Enough to dial one through a relay. */
+const CONTACTS_MS = 1000
 
 export interface LookupOptions {
   closest: ClosestFinder
   reader: AdvertReader
   wallMs: () => number
   ask: HolderClient
+  restricted: Pick<RestrictedAdverts, 'collect' | 'list'>
   /** Providers that were seen before. They are asked directly, which works without the DHT. */
   remembered: () => PeerId[]
   remember: (advert: Signed<ResourceAdvert>) => void
@@ -99,6 +105,8 @@ interface Found {
 
 /** The rank of an advert that only its own provider sent. Otherwise remembered providers would fill every sample. */
 const LAST_RANK = Number.MAX_SAFE_INTEGER
+/** The rank of a contact's restricted advert. Gossip does not reach its provider, so every sample must have it. */
+const FIRST_RANK = Number.MIN_SAFE_INTEGER
 
 class Lookup {
   readonly #options: LookupOptions
@@ -122,23 +130,43 @@ class Lookup {
 
   async run(): Promise<LookupResult> {
     const { needs, limit, byPrice } = this.#query
+    const collected = this.#options.restricted.collect(this.#options.remembered())
+    const contactsDue = settleWithin(CONTACTS_MS, collected)
     let shards = this.#search.nextShards(0)
     do {
       await Promise.all(shards.map((shard) => this.#readShard(shard)))
       await this.#topUp()
       shards = this.#search.nextShards(this.#live().length, this.#signal.aborted)
     } while (shards.length > 0)
+    const hasOthers = this.#live().length + this.#restricted().length > 0
+    await unlessAborted(hasOthers ? contactsDue : collected, this.#signal).catch(() => undefined)
+    const publicCount = this.#live().length
+    const { seen, matched } = this.#search.counts(publicCount)
+    const restricted = this.#restricted()
+    for (const found of restricted) this.#newest.set(found.advert.from, found)
     const live = this.#live()
     for (const { advert } of live) this.#options.remember(advert)
     const chosen = pick(live, limit, Math.random, (a, b) =>
-      byPrice === true ? compareForJob(needs, a.advert.body, b.advert.body) : a.rank - b.rank
+      byPrice === true && Math.min(a.rank, b.rank) > FIRST_RANK
+        ? compareForJob(needs, a.advert.body, b.advert.body)
+        : a.rank - b.rank
     )
     return {
       candidates: chosen.map(({ advert }) => ({ peer: advert.from, advert })),
-      ...this.#search.counts(live.length),
+      seen: seen + restricted.length,
+      matched: matched + live.length - publicCount,
       unfit: [],
       failed: [...this.#failed]
     }
+  }
+
+  /** The restricted adverts under the keys, unless the DHT has a newer one of the same provider. */
+  #restricted(): Found[] {
+    return this.#options.restricted
+      .list()
+      .filter(({ advert }) => advertKeys(advert.body).some((key) => this.#query.keys.includes(key)))
+      .filter(({ advert }) => advert.body.seq > (this.#newest.get(advert.from)?.advert.body.seq ?? 0))
+      .map(({ advert, isContact }) => ({ advert, rank: isContact ? FIRST_RANK : this.#search.rank }))
   }
 
   #live(): Found[] {

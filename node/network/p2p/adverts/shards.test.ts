@@ -38,6 +38,7 @@ async function setUp(providerCount: number) {
       ask,
       reader: { open: (bytes: Uint8Array) => ({ advert: signed.get(bytes) }) },
       closest: { find, local: () => [], networkNodes: () => 1000, reset: () => {} },
+      restricted: { collect: async () => {}, list: () => [] },
       remembered: () => [],
       remember: () => {}
     } as unknown as AdvertsOptions)
