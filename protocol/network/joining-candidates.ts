@@ -34,6 +34,7 @@ export interface Target {
   /** The number of failed dials since the last success. `reason` says why the last one failed. */
   failures: number
   reason: string
+  failedAtMs?: number
   notBeforeMs: number
   /** When the pending dial began. */
   dialledAtMs: number | undefined

@@ -53,6 +53,20 @@ test('a delayed source is asked only by a node that has no link by then', (t) =>
   t.is(alone.links.size, 3)
 })
 
+test('a last resort is asked only after the known addresses have failed', (t) => {
+  const world = new NewcomerWorld(seed)
+  const last = { name: 'the public DHT', delayMs: 1000, isLastResort: true, keys: add(world, 1, 'member', 'far') }
+  const silent = add(world, 40, 'silent')
+  const well = world.join({ sources: [{ name: 'known', keys: [...silent, ...add(world, 1, 'member')] }, last] })
+  const alone = world.join({ sources: [{ name: 'known', keys: silent.slice(0, 3) }, last] })
+  world.kernel.runUntil(2900)
+  t.deepEqual(alone.asked, ['known'])
+  world.kernel.runUntil(4000)
+  t.is(alone.stateMachine.entry?.source, 'the public DHT')
+  world.kernel.runUntil(60_000)
+  t.deepEqual([well.asked, well.links.size], [['known'], 1])
+})
+
 test('a lonely node asks others rarely, and all of them again when it has lost its last link', (t) => {
   const world = new NewcomerWorld(seed)
   const node = world.join({ sources: [{ name: 'seeds', keys: add(world, 2, 'silent') }] })

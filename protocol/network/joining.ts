@@ -38,6 +38,8 @@ export interface SourcePlan {
   isLocal?: boolean
   /** The source is queried only if the node still has no connection after this delay. */
   delayMs?: number | undefined
+  /** The source is not queried before every known address has failed once. */
+  isLastResort?: boolean | undefined
 }
 
 /** Tuning values from the node's profile. */
@@ -149,6 +151,14 @@ export class Joining {
     return this.#connections.size >= this.#options.wantedConnections
   }
 
+  /** Whether an address is being dialed that has not failed since the node lost its last connection. */
+  get #hasFirstDials(): boolean {
+    const { aloneSinceMs = 0 } = this
+    return this.#candidates
+      .all()
+      .some(({ dialledAtMs, failedAtMs = -Infinity }) => dialledAtMs !== undefined && failedAtMs < aloneSinceMs)
+  }
+
   #isConnected({ peer }: Target): boolean {
     return peer !== undefined && this.#connections.has(peer)
   }
@@ -195,6 +205,7 @@ export class Joining {
     if (target === undefined) return []
     const { joinBackoffMs, joinBackoffMaxMs } = this.#options
     const backoffMs = Math.min(joinBackoffMaxMs, joinBackoffMs * 2 ** target.failures)
+    target.failedAtMs = monoMs
     this.#candidates.failed(target, reason, monoMs + backoffMs / 2 + rng.below(backoffMs / 2))
     // Anyone can attach a false address to a good peer, so only a failed dial by peer id counts against it.
     if (target.peer !== key || target.failures > 1 || this.#isConnected(target)) return []
@@ -219,9 +230,9 @@ export class Joining {
       )
     }
     const isAlone = this.#connections.size === 0
-    const due = this.#sources.filter(
-      ({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isGrowthRound)
-    )
+    const due = this.#sources
+      .filter(({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isGrowthRound))
+      .filter(({ isLastResort = false }) => !isLastResort || !this.#hasFirstDials)
     for (const source of due) {
       const [minPauseMs, maxPauseMs] = source.isLocal
         ? [this.#options.joinBackoffMs, this.#options.fillEveryMs]

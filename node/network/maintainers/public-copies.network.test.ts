@@ -11,7 +11,10 @@ test('a node that has missed versions finds them and their seeds in the public D
   const small = await makeDht()
   t.teardown(small.stop)
   const memberWith = (files = filesIn(scratch(t))) => {
-    const dht = createPublicDht({ key: new Uint8Array(20), outside: withDhtNodes(CLOSED_OUTSIDE, small.nodes) })
+    const dht = createPublicDht({
+      keys: () => [new Uint8Array(20)],
+      outside: withDhtNodes(CLOSED_OUTSIDE, small.nodes)
+    })
     t.teardown(dht.close)
     return { files, copies: createPublicCopies({ dht, files, verify: createVerify(), isPublic: () => true }) }
   }

@@ -1,6 +1,7 @@
 /** Derives the values that keep networks apart: the Noise prologue, the mDNS service name and the rendezvous key. */
-import { createHash } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
+import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
 
 export interface NetworkKey {
   name: string
@@ -33,11 +34,20 @@ export function localTagOf({ name, secret }: NetworkKey): string {
 }
 
 /**
- * The 20-byte rendezvous key in the public DHT. A network without a secret has one only if it is the open network or
+ * The 20-byte rendezvous keys in the public DHT. A network without a secret has one only if it is the open network or
  * has maintainers: the nodes of other networks never agreed to be publicly discoverable.
+ *
+ * A private network's key changes at midnight UTC, so a DHT node that has seen one cannot follow the network. Within an
+ * hour of midnight it has both days' keys, since clocks differ.
  */
-export function rendezvousKeyOf({ name, secret, isOpen }: NetworkKey & { isOpen?: boolean }): Uint8Array | undefined {
-  if (secret === undefined && name !== OPEN_NETWORK && isOpen !== true) return undefined
-  const hash = createHash('sha1').update(`swarm/1/${secret === undefined ? name : 'closed/'}`)
-  return (secret === undefined ? hash : hash.update(secret)).digest()
+export function rendezvousKeysOf(
+  { name, secret, isOpen }: NetworkKey & { isOpen?: boolean },
+  wallMs: number
+): Uint8Array[] {
+  if (secret === undefined)
+    return name === OPEN_NETWORK || isOpen === true ? [createHash('sha1').update(`swarm/1/${name}`).digest()] : []
+  const days = new Set([wallMs - HOUR_MS, wallMs + HOUR_MS].map((atMs) => Math.floor(atMs / DAY_MS)))
+  return [...days].map((day) =>
+    createHmac('sha256', secret).update(`swarm/1/rendezvous/${day}`).digest().subarray(0, 20)
+  )
 }

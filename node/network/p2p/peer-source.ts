@@ -15,4 +15,6 @@ export interface PeerSource {
   find: (found: (address: Multiaddr) => void, signal: AbortSignal) => Promise<void>
   /** Query this source only if there is still no connection after this delay, to spare third parties. @default 0 */
   delayMs?: number
+  /** Query this source only after the addresses from other sources have failed. @default false */
+  isLastResort?: boolean
 }

@@ -55,6 +55,21 @@ test.serial('nodes behind routers exchange envelopes and data through a relay', 
   t.true(Buffer.concat(received).equals(sent))
 })
 
+test.serial(
+  'a friend behind a router gets the restricted advert of a provider behind another, and the relay does not',
+  async (t) => {
+    const contacts: string[] = []
+    const { publicNodes, homes } = await makeHomes(1, 2, { contacts: () => contacts })
+    t.teardown(() => stopAll([...publicNodes, ...homes]))
+    const [provider, friend] = homes as [TestNode, TestNode]
+    contacts.push(provider.p2p.self)
+    await provider.p2p.advertise(advertOf(provider), [friend.p2p.self])
+    const found = async ({ p2p }: TestNode) => (await p2p.lookup(needs(), 8, soon())).candidates.map(({ peer }) => peer)
+    t.deepEqual(await found(friend), contacts)
+    t.deepEqual(await found(publicNodes[0] as TestNode), [])
+  }
+)
+
 test.serial('a node behind a router says so when it has got a relay', async (t) => {
   const relay = await makeNode()
   await relay.p2p.start()

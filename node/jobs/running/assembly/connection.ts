@@ -10,7 +10,7 @@ import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
 import { ManagedNetwork } from '../../members/managed-network.ts'
 import { onlyWithAccess } from '../../members/roles.ts'
-import { discoveryKeysOf, rendezvousKeyOf } from '../../../network/p2p/network-key.ts'
+import { discoveryKeysOf, rendezvousKeysOf } from '../../../network/p2p/network-key.ts'
 import { type Outside, withDhtNodes } from '../../../network/p2p/outside.ts'
 import { createPublicDht } from '../../../network/p2p/public-dht/public-dht.ts'
 import { relayJoiner } from '../../../network/relay/client.ts'
@@ -55,11 +55,17 @@ export async function connect(
     connect: async (peer, signal) => await p2p.connect(peer, signal)
   })
   const discoveryKeys = discoveryKeysOf({ name: config.network, secret: closedNetwork?.secret }, closedNetwork?.id)
-  const [key, formerKey] = config.publicDht
-    ? discoveryKeys.map((each) => rendezvousKeyOf({ ...each, isOpen: maintainers.isOpen }))
-    : []
+  const keys = (): Uint8Array[] =>
+    discoveryKeys.flatMap((each) => rendezvousKeysOf({ ...each, isOpen: maintainers.isOpen }, clock.wallMs()))
   /** Peer discovery through the public DHT. Undefined if it is disabled, or the network must not be discoverable. */
-  const publicDht = key && createPublicDht({ key, formerKey, outside: withDhtNodes(outside, config.dhtNodes) })
+  const publicDht =
+    config.publicDht && keys().length > 0
+      ? createPublicDht({
+          keys,
+          isPrivate: closedNetwork !== undefined,
+          outside: withDhtNodes(outside, config.dhtNodes)
+        })
+      : undefined
   cleanup.defer(async () => await publicDht?.close())
   const bootstrapSources = maintainers.sources(publicDht, () => p2p.reach().isPublic)
   const p2p = await createP2p({

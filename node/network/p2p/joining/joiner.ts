@@ -45,7 +45,10 @@ export interface JoinerOptions {
 export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   const { profile, memory, mayDial, sources = [] } = options
   const stateMachine = new Joining(
-    [{ name: REMEMBERED_SOURCE, isLocal: true }, ...sources.map(({ name, delayMs }) => ({ name, delayMs }))],
+    [
+      { name: REMEMBERED_SOURCE, isLocal: true },
+      ...sources.map(({ name, delayMs, isLastResort }) => ({ name, delayMs, isLastResort }))
+    ],
     profile
   )
   const rng = createRng(Math.floor(Math.random() * 2 ** 32))

@@ -1,6 +1,6 @@
 /**
  * A small DHT on loopback, for tests and benches. A node searches in it with
- * `createPublicDht({ key, outside: startingAt(CLOSED_OUTSIDE, dht.nodes) })`.
+ * `createPublicDht({ keys: () => [key], outside: startingAt(CLOSED_OUTSIDE, dht.nodes) })`.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

@@ -34,7 +34,7 @@ function join(t: ExecutionContext, routers: string[], answer: Answer, ids = new 
   }
   const outside = { closed: undefined, dhtNodes: ['router.test:1'], mayReach: () => true }
   const host = { openSocket, resolve: async () => routers, queryMs: 400 }
-  const dht = createPublicDht({ key: new Uint8Array(20), outside, host })
+  const dht = createPublicDht({ keys: () => [new Uint8Array(20)], outside, host })
   t.teardown(dht.close)
   const find = async (): Promise<string[]> => {
     const found: string[] = []

@@ -30,7 +30,7 @@ function makeHost() {
 /** Does everything that a node does in the DHT, for a moment. Returns what would be contacted. */
 async function contacted(outside: Outside): Promise<string[]> {
   const { asked, host } = makeHost()
-  const dht = createPublicDht({ key: new Uint8Array(20), outside, host })
+  const dht = createPublicDht({ keys: () => [new Uint8Array(20)], outside, host })
   const value = {
     publicKey: new Uint8Array(32),
     salt: '',
@@ -67,7 +67,7 @@ test('if no name resolves, no socket is opened, and people are told', async (t) 
   const { asked, host } = makeHost()
   const outside = openOutside({ profile: 'public', dataDir: '/srv/swarm', env: {}, ancestors: [] })
   const offline = { ...host, resolve: async () => await Promise.reject(new Error('EAI_AGAIN')) }
-  const dht = createPublicDht({ key: new Uint8Array(20), outside, host: offline })
+  const dht = createPublicDht({ keys: () => [new Uint8Array(20)], outside, host: offline })
   await dht.source.find(() => {}, new AbortController().signal)
   t.deepEqual(asked, [])
   t.regex(dht.view().problem ?? '', /no response/)

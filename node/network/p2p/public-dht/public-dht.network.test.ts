@@ -2,6 +2,7 @@ import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import test, { type ExecutionContext } from 'ava'
 import { publicValueBytes } from '../../../../protocol/network/file.ts'
+import { rendezvousKeysOf } from '../network-key.ts'
 import { CLOSED_OUTSIDE, withDhtNodes } from '../outside.ts'
 import { makeDht, type SmallDhtOptions } from './_dht.ts'
 import { createPublicDht, type SignedValue } from './public-dht.ts'
@@ -12,8 +13,8 @@ async function makeWorld(t: ExecutionContext, options?: SmallDhtOptions) {
   const dht = await makeDht(options)
   t.teardown(dht.stop)
   const key = randomBytes(20)
-  const join = () => {
-    const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes) })
+  const join = (keys: () => Uint8Array[] = () => [key]) => {
+    const client = createPublicDht({ keys, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes) })
     t.teardown(client.close)
     const find = async () => {
       const found: string[] = []
@@ -40,6 +41,20 @@ test('a node that was announced is found, with its port and the address that it 
   const newcomer = join()
   t.deepEqual(await until(newcomer.find, ({ length }) => length > 0), ['/ip4/127.0.0.1/tcp/4101'])
   t.deepEqual(newcomer.view(), { isUsed: true })
+})
+
+test("a private network is found across midnight, but not with the day before's key", async (t) => {
+  const { join } = await makeWorld(t)
+  const network = { name: 'lab', secret: randomBytes(32) }
+  const keysAt = (time: string) => rendezvousKeysOf(network, Date.parse(time))
+  let now = '2027-03-01T12:00Z'
+  const member = join(() => keysAt(now))
+  const observer = join(() => keysAt('2027-03-01T12:00Z'))
+  const newcomer = join(() => keysAt('2027-03-01T23:30Z'))
+  now = '2027-03-02T01:30Z'
+  member.announce(4101)
+  t.deepEqual(await until(newcomer.find, ({ length }) => length > 0), ['/ip4/127.0.0.1/tcp/4101'])
+  t.deepEqual(await observer.find(), [])
 })
 
 test('a value is read as its owner has signed it, and only the owner can change it', async (t) => {
@@ -97,7 +112,7 @@ test('a search leaves no socket open, whether it ends by itself or is ended', as
     return createSocket('udp4').on('close', () => open--)
   }
   const host = { openSocket, resolve: async () => ['127.0.0.1'] }
-  const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
+  const client = createPublicDht({ keys: () => [key], outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
   dht.storeDead(key, 1)
   const stop = new AbortController()
   await client.source.find(() => stop.abort(), stop.signal)
@@ -123,7 +138,7 @@ test('a machine without an IPv4 route is told so, and no firewall is blamed', as
   const openSocket = () => Object.assign(createSocket('udp4'), { send })
   const host = { openSocket, resolve: async () => [], queryMs: 200 }
   const { dht, key } = await makeWorld(t, { live: 1 })
-  const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
+  const client = createPublicDht({ keys: () => [key], outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
   t.teardown(client.close)
   await client.source.find(() => t.fail(), never)
   t.regex(client.view().problem ?? '', /^this machine has no IPv4 route/)

@@ -40,18 +40,17 @@ export interface PublicDhtView {
 export type PublicDht = ReturnType<typeof createPublicDht>
 
 export interface PublicDhtOptions {
-  /** The network's rendezvous key, from `rendezvousKeyOf`. */
-  key: Uint8Array
-  /** The key from before an upgrade to a managed network. */
-  formerKey?: Uint8Array | undefined
+  /** The network's current rendezvous keys, from `rendezvousKeysOf`. */
+  keys: () => Uint8Array[]
+  /** A search shows DHT nodes who belongs to a private network, so it waits until all known addresses have failed. */
+  isPrivate?: boolean
   /** The policy for contacting third-party hosts, and the DHT's bootstrap nodes. */
   outside: Outside
   /** For tests. */
   host?: DhtHost
 }
 
-export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOptions) {
-  const keys = formerKey === undefined ? [key] : [key, formerKey]
+export function createPublicDht({ keys, isPrivate = false, outside, host }: PublicDhtOptions) {
   const closed = new AbortController()
   const running = new Set<Promise<unknown>>()
   let problem: string | undefined
@@ -74,10 +73,10 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
       (await runOperation<number>((client, done) =>
         client.announce(key, port, (error, count) => done(error === null ? count : 0))
       )) ?? 0
-    return Math.min(...(await Promise.all(keys.map(announce))))
+    return Math.min(...(await Promise.all(keys().map(announce))))
   })
   const find: PeerSource['find'] = async (found, signal) =>
-    void (await Promise.all(keys.map(async (key) => await findUnder(key, found, signal))))
+    void (await Promise.all(keys().map(async (key) => await findUnder(key, found, signal))))
   const findUnder = async (key: Uint8Array, ...[found, signal]: Parameters<PeerSource['find']>): Promise<void> => {
     const candidates = new Candidates(outside.mayReach)
     let hasResponse = false
@@ -99,7 +98,7 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
   }
 
   return {
-    source: { name: 'the public DHT', delayMs: DELAY_MS, find },
+    source: { name: 'the public DHT', delayMs: DELAY_MS, isLastResort: isPrivate, find },
     /** Announces this node's public port every 20 min. Undefined stops that. */
     announce: (port: number | undefined) => announcer.set(port),
     /** Stores a value for 2 h. Resolves with the number of DHT nodes that accepted it: 0 if they have a newer one. */
