@@ -149,11 +149,11 @@ export class NodeMandates implements Mandates {
     for (const { peer, addrs } of adopted.current.bootstrap) p2p.learn(peer, addrs)
   }
 
-  /** Also keeps the deputy connected to her friends, who get its offers directly. */
+  /** A provider gives its advert only to a deputy that it knows. This also keeps the deputy connected to her friends. */
   async #presentPass(): Promise<void> {
-    const { adopted, store } = this.#options
+    const { adopted } = this.#options
     if (adopted === undefined) return
-    const machines = [...store.friendly, ...store.own].filter((peer) => peer !== adopted.user)
+    const machines = this.#providers().filter((peer) => peer !== adopted.user)
     await Promise.all(machines.map(async (peer) => await this.pass?.present(peer)))
   }
 }

@@ -63,7 +63,7 @@ export class RestrictedAdverts {
     // An allowlist also has keywords, such as `friends`.
     this.#audience = new Set(this.#own === undefined ? [] : audience.filter((peer) => PEER_ID.test(peer)))
     this.#timer ??= setInterval(() => void this.#publish(this.#audience), REPUBLISH_MS).unref()
-    return await this.#publish(previousAudience.union(this.#audience))
+    return await this.#publish(new Set([...previousAudience, ...this.#audience]))
   }
 
   /** The adverts that this node may see, including its own. */
@@ -76,7 +76,9 @@ export class RestrictedAdverts {
 
   /** Asks the peers whose adverts may be missing. It does not wait for those that failed to respond the last time. */
   async collect(remembered: readonly PeerId[]): Promise<void> {
-    const missing = new Set([...this.#options.contacts(), ...remembered]).difference(this.#upToDate)
+    const missing = [...new Set([...this.#options.contacts(), ...remembered])].filter(
+      (peer) => !this.#upToDate.has(peer)
+    )
     await Promise.all(
       this.#due(missing).map(async (peer) => {
         const hasFailed = this.#failures.has(peer)
@@ -113,18 +115,20 @@ export class RestrictedAdverts {
   }
 
   async #publish(recipients: ReadonlySet<PeerId>): Promise<number> {
-    for (const peer of this.#due(this.#audience.difference(this.#connected))) void this.#exchange(peer)
-    const present = [...recipients.intersection(this.#connected)]
+    const absent = [...this.#audience].filter((peer) => !this.#connected.has(peer))
+    for (const peer of this.#due(absent)) void this.#exchange(peer)
+    const present = [...recipients].filter((peer) => this.#connected.has(peer))
     const outcomes = await Promise.all(present.map(async (peer) => await this.#exchange(peer)))
     return outcomes.filter(Boolean).length
   }
 
   /** Leaves out the peers that are in their backoff, and limits the dials. */
-  #due(peers: ReadonlySet<PeerId>): PeerId[] {
+  #due(peers: readonly PeerId[]): PeerId[] {
     const isDue = (peer: PeerId): boolean =>
       peer !== this.#options.self && (this.#failures.get(peer)?.retryAtMono ?? 0) <= performance.now()
-    const due = new Set([...peers].filter(isDue))
-    return [...due.intersection(this.#connected), ...pick([...due.difference(this.#connected)], MAX_DIALS, Math.random)]
+    const due = peers.filter(isDue)
+    const absent = due.filter((peer) => !this.#connected.has(peer))
+    return [...due.filter((peer) => this.#connected.has(peer)), ...pick(absent, MAX_DIALS, Math.random)]
   }
 
   /** Resolves with whether the peer has responded. */
