@@ -68,6 +68,7 @@ import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
 import { askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
+import { MemberAddresses } from './members/addresses.ts'
 import { MemberAdmin } from './members/admin.ts'
 import { followRemovals } from './members/removal.ts'
 import { isBystander, mayReceive, onlyWithAccess } from './members/roles.ts'
@@ -359,6 +360,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   await p2p.start()
   await parts.maintainers.start()
   people.restoreAddresses()
+  cleanup.adopt(new MemberAddresses(parts), async (each) => await each.stop()).start()
   people.bindSettings(config.allow)
   reach.start()
   interpreter.input({ type: 'restarted' })

@@ -31,7 +31,7 @@ const CONFINED_TESTS = [
   ...cli('grant/grant', 'start/confined', 'start/strangers')
 ]
 const MANAGED_NETWORK_TESTS = [
-  ...cli('network/managed'),
+  ...cli('network/managed', 'network/founding'),
   ...local('removal'),
   'testnet/guarantees/removal.system.test.ts',
   'scripts/docs/pages/lab.system.test.ts'

@@ -4229,6 +4229,8 @@ export interface Operations {
         by: string
         byName: string
       }>
+      /** this node reaches no other member, so it may not know of later admissions and removals */
+      mayBeOutdated: boolean
     }
   }
   /** Invite one machine of a person */
@@ -5627,6 +5629,8 @@ export interface Operations {
         by: string
         byName: string
       }>
+      /** this node reaches no other member, so it may not know of later admissions and removals */
+      mayBeOutdated: boolean
     }
   }
   /** List the providers that have had a dataset, with receipts and deletion statements */

@@ -15,7 +15,8 @@ test(`${NEEDS_BROWSER} the network view lists members and open invitations`, asy
       { ...admitted, peer: OTHER, name: 'ben', isAdmin: false, enforces: false }
     ],
     invitations: [{ by: SELF, byName: 'anna', name: 'carl', expiresAt: Date.now() + 86_400_000 }],
-    removed: []
+    removed: [],
+    mayBeOutdated: true
   })
   const browser = await chromium.launch(LAUNCH)
   const shown = await showPage(node)
@@ -30,6 +31,7 @@ test(`${NEEDS_BROWSER} the network view lists members and open invitations`, asy
   await page.goto(await shown.newUrl())
   await page.getByRole('link', { name: 'Network', exact: true }).click()
   await rowsOf('Open invitations').filter({ hasText: 'carl' }).waitFor()
+  t.true(await page.getByText('its list may be outdated').isVisible())
   const [anna = '', ben = ''] = await rowsOf('Members').allInnerTexts()
   t.regex(anna, /^\s*anna\s+admin\s/)
   t.regex(ben, /^\s*ben\s+member, enforces nothing\s/)

@@ -147,3 +147,6 @@ export function noDetailsText({ isFromAdvert }: MachineView): string {
     ? 'It sends no report, because it does not know your node. This is its advert.'
     : "It sends details, jobs and earnings only to its owner's machines. Its owner marks those with `swarm own add`."
 }
+
+export const OUTDATED_MEMBERS_WARNING =
+  'this node reaches no other member, so its list may be outdated: it can lack later admissions and removals'

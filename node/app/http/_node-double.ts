@@ -274,7 +274,7 @@ export function createNodeDouble(): NodeDouble {
       onChange: () => () => {}
     },
     memberAdmin: {
-      view: async () => ({ members: [], invitations: [], removed: [] }),
+      view: async () => ({ members: [], invitations: [], removed: [], mayBeOutdated: false }),
       decisions: () => [],
       invite: () => 'swarm://member/lab#1',
       remove: async () => NO_MEMBERS_CHANGED,

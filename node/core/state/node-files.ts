@@ -73,6 +73,7 @@ export const STATE: readonly StateRow[] = [
   rows('hub-tokens.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.hubTokens }),
   rows('bucket-logins.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.bucketLogins }),
   rows('machines.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.machines }),
+  rows('member-addresses.json', 'reset', ['private', 'backup', 'unsynced'], { schema: SCHEMAS.memberAddresses }),
   rows('links.json', 'reset', ['private', 'backup', 'unsynced'], { schema: SCHEMAS.datedEntries }),
   rows('forwarded-ports.json', 'reset', ['private', 'unsynced'], { schema: SCHEMAS.ports }),
   rows('usage.json', 'reset', ['unsynced'], { schema: SCHEMAS.usage }),

@@ -141,6 +141,7 @@ export const SCHEMAS = {
   hubTokens: () => z.record(z.string(), z.string()),
   bucketLogins: () => z.object({ logins: list({ url: z.string() }) }),
   machines: () => z.object({ network: z.string(), machines: z.record(z.string(), z.unknown()) }),
+  memberAddresses: () => z.array(z.object({ peer: z.string(), addrs: strings() })),
   datedEntries: () => z.array(z.tuple([z.string(), z.object({ at: z.number() })])),
   ports: () => list({ port: z.int(), externalPort: z.int() }),
   usage: () => z.record(z.string(), z.object({ startAt: z.number() })),

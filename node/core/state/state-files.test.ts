@@ -40,6 +40,7 @@ const SAMPLES: Record<string, object> = {
   'hub-tokens.json': { hub: 'token' },
   'bucket-logins.json': { logins: [{ url: 's3://b' }] },
   'machines.json': { network: 'lab', machines: {} },
+  'member-addresses.json': machines,
   'links.json': [['a b', { at: 1 }]],
   'forwarded-ports.json': [{ port: 1, externalPort: 1 }],
   'usage.json': { gpu: { startAt: 1 } },

@@ -15,6 +15,10 @@ export const MembershipSchema = z.object({
 
 const SignerFields = { by: z.string().describe("the admin's peer ID"), byName: z.string() }
 
+const MayBeOutdated = z
+  .boolean()
+  .describe('this node reaches no other member, so it may not know of later admissions and removals')
+
 const MemberMachineSchema = z.object({
   peer: z.string(),
   name: z.string().describe('its person'),
@@ -29,7 +33,8 @@ const MemberMachineSchema = z.object({
 export const MembersSchema = z.object({
   members: z.array(MemberMachineSchema).describe('one entry for each machine'),
   invitations: z.array(z.object({ name: z.string(), expiresAt: Count, ...SignerFields })).describe('the open ones'),
-  removed: z.array(z.object({ peer: z.string(), name: z.string(), removedAt: Count, ...SignerFields }))
+  removed: z.array(z.object({ peer: z.string(), name: z.string(), removedAt: Count, ...SignerFields })),
+  mayBeOutdated: MayBeOutdated
 })
 
 const NamedMachineSchema = z.object({ peer: z.string(), name: z.string() })
@@ -57,7 +62,8 @@ const MemberDecisionSchema = DecisionSchema.extend({
 })
 
 export const MemberDecisionsSchema = z.object({
-  decisions: z.array(MemberDecisionSchema).describe("the oldest first, by the admins' clocks")
+  decisions: z.array(MemberDecisionSchema).describe("the oldest first, by the admins' clocks"),
+  mayBeOutdated: MayBeOutdated
 })
 
 export const AdminsChangedSchema = MembersChangedSchema.extend({

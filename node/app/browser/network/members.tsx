@@ -1,6 +1,8 @@
 /** The members and open invitations of a managed network. */
 import type { JSX } from 'preact'
 import type { MembersView } from '../../../jobs/members/schema.ts'
+import { OUTDATED_MEMBERS_WARNING } from '../../format/machines.ts'
+import { capitalised } from '../../format/text.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Card, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
@@ -9,11 +11,12 @@ const POLL_MS = 10_000
 
 export function Members(): JSX.Element {
   const { data, failure } = useLive<MembersView>('network/members', POLL_MS)
-  const { members = [], invitations = [] } = data ?? {}
+  const { members = [], invitations = [], mayBeOutdated = false } = data ?? {}
   return (
     <>
       <Card title="Members" about="One row for each machine. Admins change the list with swarm network.">
         <ErrorNotice failure={failure} />
+        {mayBeOutdated && <p class="notice warn">{capitalised(OUTDATED_MEMBERS_WARNING)}.</p>}
         <Table
           label="Members"
           heads={['Name', 'Role', 'Machine', 'Since', 'Admitted by']}

@@ -65,6 +65,13 @@ test.serial('commands take and show the names of members', async (t) => {
   t.regex((await anna.run('provider', 'set', '--disallow', 'member:bne')).stderr, /is not in the list/)
   t.regex((await anna.run('ban', 'member:ben')).stderr, /^member:ben can no longer run jobs here/)
   t.like(await anna.json('unban', 'member:ben'), { name: 'member:ben' })
+
+  t.is((await anna.run('network', 'members')).stderr, '')
+  await ben.run('stop')
+  for (const command of ['members', 'audit']) {
+    t.regex((await anna.run('network', command)).stderr, /reaches no other member, so its list may be outdated/)
+    t.like(await anna.json('network', command), { mayBeOutdated: true })
+  }
 })
 
 test.serial('a new identity key says that it is no member, and that the old one still is', async (t) => {

@@ -3,12 +3,13 @@ import type { ChangedMachine, MembersChanged, MembersView } from '../../../jobs/
 import { nameKey } from '../../../core/text/only.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
+import { OUTDATED_MEMBERS_WARNING } from '../../format/machines.ts'
 import { table } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime, shortPeer } from '../../format/units.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import { time } from '../../submit/job/values.ts'
-import { printJson, type Sink } from '../../terminal/output.ts'
+import { printJson, type Sink, warn } from '../../terminal/output.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 import { confirmOrThrow } from './confirm.ts'
 import { memberName } from './founder.ts'
@@ -75,6 +76,7 @@ export async function listMembers(invocation: Invocation<{ all?: true }>): Promi
     { head: 'BY', leaveOut: 1 }
   ]
   output.out.line(table(output.out, columns, rows))
+  if (view.mayBeOutdated) warn(output.err, OUTDATED_MEMBERS_WARNING)
   if (view.members.every(({ enforces }) => enforces)) return
   const { membership } = await responseJson(client.status.$get())
   output.err.line('a machine that enforces nothing still serves removed members; update it, and run there:')

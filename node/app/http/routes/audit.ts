@@ -26,7 +26,10 @@ export function auditRoutes({ node }: ApiContext) {
   }
   return new Hono()
     .get('/names', async (c) => c.json({ datasets: (await node.audit.names()).map((name) => ({ name })) }))
-    .get('/members', (c) => c.json({ decisions: node.memberAdmin.decisions() }))
+    .get('/members', async (c) => {
+      const { mayBeOutdated } = await node.memberAdmin.view()
+      return c.json({ decisions: node.memberAdmin.decisions(), mayBeOutdated })
+    })
     .get('/data/:name', accept('param', DataParam), async (c) => c.json(await trailOf(c.req.valid('param').name)))
     .post('/data/:name/forget', accept('param', DataParam), async (c) => {
       const { name } = c.req.valid('param')
