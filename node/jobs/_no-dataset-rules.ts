@@ -1,5 +1,6 @@
-/** For node doubles without datasets. */
+/** For node doubles without datasets and secrets. */
 import type { DatasetRules } from './dataset-rules.ts'
+import type { SecretRules } from './secrets/guard.ts'
 
 export const NO_DATASET_RULES: DatasetRules = {
   settingFor: () => '',
@@ -7,3 +8,5 @@ export const NO_DATASET_RULES: DatasetRules = {
   admit: async () => [],
   apply: async () => []
 }
+
+export const NO_SECRET_RULES: SecretRules = { check: async (job) => job, admit: async () => {}, allow: () => [] }

@@ -37,7 +37,8 @@ export interface DatasetRules {
   /**
    * Checks that files may be sent into a running job. Call it before sending them. From then on, the job is subject to
    * the rules of the files' datasets.
-   * @throws PeopleError with the code `badRule` if the job may run on a provider that one of these datasets excludes
+   * @throws PeopleError with the code `badRule` if the job may run on a provider that one of these datasets excludes;
+   * SecretError
    */
   admit(job: JobId | undefined, paths: readonly string[]): Promise<string[]>
   /** Applies a newly added dataset's rule to the jobs that have not ended. */

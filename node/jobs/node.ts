@@ -54,6 +54,7 @@ import type {
 } from './job.ts'
 import type { PeerView } from '../network/p2p/p2p.ts'
 import type { UsageMeter } from '../core/usage/view.ts'
+import type { SecretRules } from './secrets/guard.ts'
 import type { DatasetRules } from './dataset-rules.ts'
 import type { ContactedSchema, HostedSchema } from './hosted/schema.ts'
 import type {
@@ -291,6 +292,8 @@ export interface SwarmNode {
   readonly volumes: VolumesNode
   /** The rules that limit which providers may see a dataset. */
   readonly datasetRules: DatasetRules
+  /** Keeps known secrets from other people's machines. */
+  readonly secrets: SecretRules
   readonly costs: WorkloadCosts
   readonly limit: MonthlyLimit
   /** This node's own machines, its friends' and those of its private network. */

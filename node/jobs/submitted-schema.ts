@@ -6,7 +6,10 @@ export const PackedSourceSchema = z.object({
   sha256: z.string(),
   sizeBytes: Count,
   files: Count,
-  uploadWarnings: z.array(z.string()).optional().describe('warnings about uploaded content, such as a password'),
+  uploadWarnings: z
+    .array(z.string())
+    .optional()
+    .describe('warnings about uploaded content, such as a local path in a file'),
   leftOut: z.array(z.string()).describe('what was not uploaded, and why')
 })
 

@@ -104,6 +104,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'PUT /v1/people/own/:who': [{ param: 'mallory', error: /is banned/ }],
   'DELETE /v1/people/own/:who': [{ param: 'anna', error: /not marked/ }],
   'PUT /v1/privacy': [{ body: { only: 'anna,nobody' }, error: NO_FRIEND }],
+  'POST /v1/privacy/secrets': [{ body: { allow: ['0'.repeat(32), 'train.py'] }, error: /allow/ }],
   'POST /v1/people/tokens': [{ body: { mine: true, expiresAt: 1 }, error: /in the future/ }],
   'PUT /v1/attestation/images/:name': [{ param: 'v1', body: { pcr4: [], pcr11: '' }, error: /pcr/ }],
   'PUT /v1/attestation/machines/:name': [{ param: 'rack', body: { identity: UNREADABLE_KEY }, error: /key/ }],

@@ -15,15 +15,13 @@ for (const [way, within] of Object.entries({ '&': inBackground(), timeout: UNDER
     t.like(place.node.jobs(), [{ outcome: { cause: 'succeeded' } }])
   })
 
-for (const [subject, line, files] of [
-  ['variables for strangers', `run -e TOKEN=canary ${PROGRAM}`, {}],
-  ["a map's variables for strangers", 'map 1..2 -e TOKEN=canary -- python train.py {}', {}],
-  ['a password', `run --only mine ${PROGRAM}`, { 'train.py': "URL = 'postgres://ann:Xk39fjq2Lm@db.lab.org/runs'\n" }],
-  ["a stranger's provider", `run --nodes 2 ${PROGRAM}`, {}]
+for (const [subject, line] of [
+  ['variables for strangers', `run -e TOKEN=canary ${PROGRAM}`],
+  ["a map's variables for strangers", 'map 1..2 -e TOKEN=canary -- python train.py {}'],
+  ["a stranger's provider", `run --nodes 2 ${PROGRAM}`]
 ] as const)
   test(`the question about ${subject} ends the command, and nothing runs`, async (t) => {
     const place = await besideStranger(t)
-    for (const [name, text] of Object.entries<string>(files)) place.write(name, text)
     const { code, stdout } = await start(line.split(' '), { ...place, within: inBackground() }).ended
     t.is(code, 2, stdout)
     t.regex(stdout, /in the background cannot ask you[^]*--yes/)

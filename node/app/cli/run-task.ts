@@ -15,7 +15,6 @@ import { readSubmission } from '../submit/job/submission.ts'
 import type { Conversion } from '../submit/task-files/conversion.ts'
 import { asPipeline, convert, jobFileOf } from '../submit/task-files/convert.ts'
 import type { Tool } from '../submit/task-files/detect.ts'
-import { passwordsInMounts } from '../submit/task-files/mount-warnings.ts'
 import { startSteps } from './step-runs/run.ts'
 import { stepsBody } from '../submit/pipeline/steps-file.ts'
 import { type Output, printDetail, printJson, processOutput, warn } from '../terminal/output.ts'
@@ -60,7 +59,6 @@ export async function runTask(tool: Tool, invocation: Invocation<RunFileFlags>):
     {
       label,
       isConverted: true,
-      passwordWarnings: await passwordsInMounts(task),
       typedCommand: args.length === 0 ? [file] : [file, '--', ...args],
       variables: parts.env,
       secretFiles: tool === 'Slurm' ? [] : [resolve(file)],

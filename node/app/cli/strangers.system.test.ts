@@ -170,26 +170,3 @@ test('joining a friend elsewhere asks nothing, and swarm only shows the default'
   t.notRegex(stdout, /Whose|strangers/)
   t.is((await swarm(['only'], place)).stdout, 'friends\n')
 })
-
-test('a terminal asks before a password is uploaded, and every kind of script gets a warning', async (t) => {
-  const place = await besideStranger(t)
-  place.write('Makefile', 'INDEX = https://anna:canary@lab.example/simple')
-  place.write('study.yaml', STUDY)
-  place.write('steps.yaml', `steps:\n  stepped: ${JOB}`)
-  place.node.people.only = 'mine'
-  const answered = async (reply: string): Promise<Ended> =>
-    await start(`run -d ${PROGRAM}`.split(' '), { ...place, within: inTerminal([['anyway? [y/N]', reply]]) }).ended
-  const refused = await answered('\r')
-  t.regex(refused.stdout, /Makefile has a password.*nothing was sent/s)
-  t.notRegex(refused.stdout, /canary/)
-  t.deepEqual([refused.code, place.sent.length], [124, 0])
-  t.deepEqual([(await answered('y\r')).code, place.sent.length], [0, 1])
-  for (const line of [
-    `run -dq ${PROGRAM}`,
-    `map -d 1..2 ${PROGRAM} {}`,
-    'tune -d study.yaml',
-    'run steps.yaml -d',
-    `serve -d --name served ${PROGRAM}`
-  ])
-    t.regex((await swarm(line.split(' '), place)).stderr, /^warning: Makefile has a password/m, line)
-})

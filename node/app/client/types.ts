@@ -653,7 +653,7 @@ export interface SubmittedJob {
     sha256: string
     sizeBytes: number
     files: number
-    /** warnings about uploaded content, such as a password */
+    /** warnings about uploaded content, such as a local path in a file */
     uploadWarnings?: Array<string> | undefined
     /** what was not uploaded, and why */
     leftOut: Array<string>
@@ -1111,7 +1111,7 @@ export interface WorkloadState {
     | undefined
   /** on submission: the rules that restrict its providers */
   restrictedBy?: Array<string> | undefined
-  /** warnings about uploaded content, such as a password */
+  /** warnings about uploaded content, such as a local path in a file */
   uploadWarnings?: Array<string> | undefined
   /** on submission: what was not uploaded, and why */
   leftOut?: Array<string> | undefined
@@ -2775,6 +2775,16 @@ export interface Operations {
     }
     answer: {
       only: string
+    }
+  }
+  /** Remember the user's yes to uploading known secrets */
+  'POST /v1/privacy/secrets': {
+    body: {
+      /** the `id` of each entry of `secrets` in an `ERR_SECRET` */
+      allow: Array<string>
+    }
+    answer: {
+      allowed: Array<string>
     }
   }
   /** Find out what strangers in the open network may receive of jobs without `only`. It sends nothing */

@@ -2,7 +2,6 @@
  * Prompts or warns before variables and data can reach strangers: providers that are neither the user's nor a friend's.
  * Every command that starts jobs calls this before submitting.
  */
-import type { IncludingJob } from '../../files/archive/include/included.ts'
 import { ANYONE } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
@@ -12,7 +11,7 @@ import { backgroundError, CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { capitalised, plain } from '../format/text.ts'
 import { askAudience } from '../terminal/audience-question.ts'
-import { type Sink, warn } from '../terminal/output.ts'
+import { warn } from '../terminal/output.ts'
 import { askConsent, canAsk, isInteractive, YES_NO } from '../terminal/question.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
 
@@ -90,56 +89,4 @@ export async function chooseAllowedProviders(
   // Do not store `anyone` with the job, since it would override a stricter `swarm only` setting that the user chooses
   // later.
   return only === ANYONE ? {} : { only }
-}
-
-/** Warnings that the user has already confirmed during this command. */
-const acceptedWarnings = new Set<string>()
-
-export function warnOfUpload(err: Sink, warnings: readonly string[] = []): void {
-  for (const warning of warnings) if (!acceptedWarnings.has(warning)) warn(err, plain(warning))
-}
-
-/**
- * Prompts before uploading files that contain passwords. Without a prompt, the node's response carries the warning
- * instead.
- * @param extraWarnings additional warnings that the node's response will not contain
- * @throws CliError unless the user agrees
- */
-export async function confirmSecrets(
-  { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
-  uploads: ReadonlyArray<
-    Pick<Outgoing, 'job'> & { job: IncludingJob; dir: string; without?: readonly string[] | undefined }
-  >,
-  extraWarnings: readonly string[] = []
-): Promise<void> {
-  const warnings = new Set(extraWarnings)
-  for (const { dir, job } of uploads.filter((upload) => upload.job.include !== undefined))
-    for (const warning of await (await import('./password-check.ts')).checkLargePaths(dir, job)) warnings.add(warning)
-  if (!isInteractive(output) || flags.yes === true || flags.dryRun === true)
-    return warnOfUpload(output.err, [...warnings])
-  const { includedOf } = await import('../../files/archive/include/included.ts')
-  const { checkForPasswords } = await import('./password-check.ts')
-  for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
-    const excludedPaths = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
-    for (const warning of await checkForPasswords(dir, excludedPaths, {
-      repository: job.repository,
-      included: includedOf(dir, job)
-    }))
-      warnings.add(warning)
-  }
-  for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
-    const { imageWarnings } = await import('../../files/images/file/build.ts')
-    for (const warning of await imageWarnings(image).catch(() => [])) warnings.add(warning)
-  }
-  if (warnings.size === 0) return
-  for (const warning of warnings) warn(output.err, plain(warning))
-  if (!canAsk(output)) throw backgroundError('nothing was sent')
-  if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(PROMPT_TIMEOUT_MS))))
-    throw new CliError(
-      ExitCode.stopped,
-      'ERR_NO_ANSWER',
-      'nothing was sent',
-      'to upload without this question, add --yes'
-    )
-  for (const warning of warnings) acceptedWarnings.add(warning)
 }

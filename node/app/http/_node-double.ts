@@ -30,7 +30,7 @@ import { ServiceInvitations } from '../../jobs/invitations/invited.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import type { PeerView } from '../../network/p2p/p2p.ts'
 import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
-import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import { NO_DATASET_RULES, NO_SECRET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import type { JobDataView } from '../../files/data/schema.ts'
 import type { WalletView } from '../../jobs/wallet/schema.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
@@ -369,6 +369,7 @@ export function createNodeDouble(): NodeDouble {
     limit: { view: () => ({ month: '2026-12', spent: [] }), set: (limit) => ({ month: '2026-12', limit, spent: [] }) },
     costs: NO_COSTS,
     datasetRules: NO_DATASET_RULES,
+    secrets: NO_SECRET_RULES,
     wallet: {
       info: undefined,
       claims: () => [],

@@ -17,11 +17,13 @@ import { dataDirs } from '../../core/disk/node-written.ts'
 export class NodeAnswerError extends SwarmError {
   override readonly hint: string
   readonly status: number
+  declare readonly secrets?: ErrorBody['secrets']
 
   constructor(status: number, body: ErrorBody) {
     super('NodeAnswerError', body.code, body.message)
     this.status = status
     this.hint = body.hint
+    if (body.secrets !== undefined) this.secrets = body.secrets
   }
 }
 

@@ -75,7 +75,7 @@ const STRING_EXAMPLES: Readonly<Record<string, string>> = {
   key: 'sk-swarm-0011223344556677',
   lastLines: 'loss 0.12',
   leftOut: 'secrets.env',
-  uploadWarnings: 'uv.lock has a password in a URL',
+  uploadWarnings: 'the local path /home/anna/project is in train.py',
   log: '/home/ann/train/swarm-results/train/log.txt',
   map: 'transcripts',
   message: 'there is no job j-00112233445566aa',
@@ -146,6 +146,7 @@ const ATTESTATION = {
 /** Keyed by operation name. */
 export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/data/buckets/login': { body: { urls: ['s3://lab/corpus'], endpoint: '', region: 'us-east-1' } },
+  'POST /v1/privacy/secrets': { body: { allow: ['00112233445566778899aabbccddeeff'] } },
   'GET /v1/metrics': { answer: 'swarm_peers_connected 3\n' },
   'PUT /v1/limit': { body: { limit: { micro: 50_000_000, currency: 'USD' } } },
   'PATCH /v1/provider': { body: { hours: '22-8', priceMicroPerGpuHour: 250_000, save: true } },

@@ -1,6 +1,6 @@
 /**
  * Submits jobs and workloads, and adds upload notes to the response: credential files that were excluded from datasets,
- * images and inputs, and passwords that end up in an image.
+ * images and inputs, and ignored files that end up in an image.
  */
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'

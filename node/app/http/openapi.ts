@@ -12,7 +12,14 @@ export type Json = Record<string, unknown>
 const JSON_MEDIA = 'application/json'
 const REF = '#/components/schemas/'
 
-const ErrorSchema = z.object({ name: z.string(), code: z.string(), message: z.string(), hint: z.string() })
+const SecretFileSchema = z.object({ file: z.string(), kinds: z.array(z.string()), id: z.string() })
+const ErrorSchema = z.object({
+  name: z.string(),
+  code: z.string(),
+  message: z.string(),
+  hint: z.string(),
+  secrets: z.array(SecretFileSchema).optional().describe('with `ERR_SECRET`: the files that stopped the upload')
+})
 const ERROR_EXAMPLE = {
   name: 'NodeError',
   code: 'ERR_JOB_UNKNOWN',

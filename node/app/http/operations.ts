@@ -188,6 +188,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       people.PrivacySchema
     ],
     'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
+    'POST /v1/privacy/secrets': [
+      "Remember the user's yes to uploading [known secrets](../guides/secrets.md#secrets-in-other-files)",
+      people.AllowedSecretsSchema
+    ],
     'POST /v1/privacy/check': [
       'Find out what strangers in the open network may receive of jobs without `only`. It sends nothing',
       people.ExposureSchema

@@ -5,6 +5,8 @@
 import { isWithin, stricterOf } from '../../core/text/only.ts'
 import { needsThisMachine } from '../../deputies/own/webhooks.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
+import type { Finding } from '../../files/archive/secret-search.ts'
+import { idOf, SecretError, unallowedSecrets } from '../../files/secrets/judge.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
@@ -99,6 +101,25 @@ export class LocalRules {
       if (unnamed !== undefined)
         throw new DeputyObstacleError(`it has files from the named dataset ${unnamed}, which only this machine tracks`)
     }
+  }
+
+  /** Adds to the secrets that the user has allowed to upload, and returns all of them. */
+  async allowSecrets(allow: string[]): Promise<{ allowed: string[] }> {
+    const node = await ensureNode(this.#nodeLocation, this.#invocation)
+    return await responseJson(node.privacy.secrets.$post({ json: { allow } }))
+  }
+
+  /**
+   * A deputy's host is somebody else's machine, so this comes before the upload. Returns the IDs of the secrets, which
+   * the deputy must allow too.
+   * @throws SecretError
+   */
+  async checkSecrets(findings: readonly Finding[], dirs: readonly string[]): Promise<string[]> {
+    if (findings.length === 0) return []
+    const { allowed } = await this.allowSecrets([])
+    const secrets = await unallowedSecrets(findings, dirs, new Set(allowed))
+    if (secrets.length > 0) throw new SecretError(secrets)
+    return findings.map(idOf)
   }
 
   /** Starts the local node if needed. Returns undefined on a machine that never had a node, and so has no datasets. */

@@ -5,6 +5,7 @@ import { connect, createServer as createSocketServer } from 'node:net'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../files/data/_sets.ts'
+import type { SecretError } from '../../files/secrets/judge.ts'
 import { deletedError } from '../deputy/retention-text.ts'
 import { nodeRequest } from '../http/client.ts'
 import { serveSession } from './host.ts'
@@ -62,6 +63,31 @@ test("the removal of a deputy's workload downloads its results first", async (t)
   writeFileSync(join(map.output, 'frame'), 'pixels')
   t.is(await send('DELETE', '/v1/maps/render'), 200)
   t.is(readFileSync(join(dir, 'render/frame'), 'utf8'), 'pixels')
+})
+
+test("a secret does not reach a deputy's host, until the user has allowed it", async (t) => {
+  const { dir, retention, rules, proxy, send, job } = await deputy(t)
+  mkdirSync(join(dir, 'code'))
+  writeFileSync(join(dir, 'code/keys.py'), `hf_${'Qm7vK2pZ'.repeat(4)}`)
+  const allowed: string[] = []
+  rules.allowSecrets = async () => ({ allowed })
+  const reached: string[] = []
+  retention.admit = async () => void reached.push('files')
+  retention.checkRequest = async (method) => void reached.push(method)
+  const submit = async (): Promise<number> =>
+    await send('POST', '/v1/jobs', { ...job, source: { dir: join(dir, 'code') } })
+  t.is(await submit(), 500)
+  t.deepEqual(
+    reached.filter((what) => what !== 'GET'),
+    []
+  )
+  allowed.push(...(proxy.failure as SecretError).secrets.map(({ id }) => id))
+  t.is(await submit(), 200)
+  t.deepEqual(
+    reached.filter((what) => what !== 'GET'),
+    ['POST', 'files', 'POST'],
+    'the deputy learns of the yes first'
+  )
 })
 
 test('a job that needs a deleted result has certainly not been submitted', async (t) => {

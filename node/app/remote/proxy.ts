@@ -10,6 +10,9 @@ import { pipeline } from 'node:stream/promises'
 import { checkResultFolder } from '../../core/disk/folder.ts'
 import { DeputyErrorCode } from '../../deputies/errors.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { secretsOfCommit } from '../../files/archive/secret-search.ts'
+import { uploadRoot } from '../../files/archive/upload-root.ts'
+import { searchPaths } from '../../files/secrets/find.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -108,6 +111,8 @@ export class HostProxy {
     // The "Remember this for all jobs?" prompt changes a setting, and settings are stored locally.
     if (route === 'PUT /v1/privacy')
       return void response.end(JSON.stringify(await rules.saveOnly((body as { only: string }).only)))
+    if (route === 'POST /v1/privacy/secrets' && link.isDeputy)
+      return void response.end(JSON.stringify(await rules.allowSecrets((body as { allow: string[] }).allow)))
     if (route === 'GET /v1/privacy') {
       const { only } = await link.call<{ only: string }>('GET', url)
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
@@ -175,9 +180,20 @@ export class HostProxy {
     }
     await rules.checkHost(body)
     if (rules.strict) for (const job of jobs) job.strict ??= true
+    // `upload.add` rewrites the paths.
+    const roots = partsOf(body).map(({ job, folder }) => ({ job, root: uploadRoot(folder.dir, job) }))
     const upload = new Upload(link.root, signal)
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
+    if (link.isDeputy) {
+      const commits = roots.flatMap(({ job, root }) => secretsOfCommit(root, job.repository))
+      const findings = [...commits, ...(await searchPaths([...upload.files]))]
+      const allow = await rules.checkSecrets(
+        findings,
+        roots.flatMap(({ root }) => root || [])
+      )
+      if (allow.length > 0) await link.call('POST', '/v1/privacy/secrets', JSON.stringify({ allow }))
+    }
     const claim = async () => await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
     const missing = await claim()
     if (link.isDeputy && upload.datasets.length > 0) await link.call('PUT', '/copies', JSON.stringify(upload.datasets))

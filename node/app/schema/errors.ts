@@ -1,6 +1,7 @@
 /** The API's error format: `{name, code, message, hint}`, with an HTTP status that depends on the code. */
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { SwarmError } from '../../../protocol/errors.ts'
+import type { SecretFile } from '../../files/secrets/judge.ts'
 
 /** The body of every error response. `hint` says what to type or change next, unless the message already does. */
 export interface ErrorBody {
@@ -8,6 +9,8 @@ export interface ErrorBody {
   code: string
   message: string
   hint: string
+  /** With `ERR_SECRET`. */
+  secrets?: readonly SecretFile[] | undefined
 }
 
 /** The error code of a wait that ended because the job is unreachable. The job may still be running. */
@@ -34,7 +37,7 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
     ERR_DATA_UNREADABLE ERR_IMAGE_BUILD ERR_IMAGE_FILE ERR_IMAGE_KIND ERR_IMAGE_NAME ERR_INVITATION
     ERR_MAP_INPUT ERR_MODEL_ADDRESS ERR_MODEL_CHOICE ERR_OUTPUT_BLOCKED ERR_PAGE_ADDRESS ERR_PERSON_OWN
     ERR_IN_PLACE_REFUSED ERR_LIMIT_REFUSED
-    ERR_ONLY ERR_RANGE_REFUSED ERR_REQUIREMENTS ERR_SHARED_REFUSED ERR_TOTAL_REFUSED
+    ERR_ONLY ERR_SECRET ERR_RANGE_REFUSED ERR_REQUIREMENTS ERR_SHARED_REFUSED ERR_TOTAL_REFUSED
     ERR_SOURCE_MISSING ERR_STEPS_ORDER ERR_SYNC_REFUSED ERR_TEXT_FILE ERR_UPLOAD ERR_USAGE
     ERR_VOLUME_REFUSED ERR_WALLET_REFUSED ERR_CHAIN_WRONG ERR_JOIN_TOKEN ERR_NOT_GRANTED ERR_MEMBERS`,
   404: `
@@ -78,12 +81,13 @@ interface ErrorFields {
   code?: unknown
   message?: string
   hint?: unknown
+  secrets?: ErrorBody['secrets']
 }
 
 /** Turns an error into a response. The stack is left out and goes to the node's log instead. */
 export function describeError(error: unknown): { status: ContentfulStatusCode; body: ErrorBody } {
   const fields = typeof error === 'object' && error !== null ? error : { message: String(error) }
-  const { name, code, message, hint } = fields as ErrorFields
+  const { name, code, message, hint, secrets } = fields as ErrorFields
   const errorCode = typeof code === 'string' ? code : 'ERR_INTERNAL'
   return {
     status: error instanceof ApiError ? error.status : (STATUS_BY_CODE.get(errorCode) ?? 500),
@@ -91,7 +95,8 @@ export function describeError(error: unknown): { status: ContentfulStatusCode; b
       name: name ?? 'Error',
       code: errorCode,
       message: message ?? 'unknown error',
-      hint: typeof hint === 'string' ? hint : (SYSTEM_HINTS.get(errorCode) ?? '')
+      hint: typeof hint === 'string' ? hint : (SYSTEM_HINTS.get(errorCode) ?? ''),
+      ...(secrets && { secrets })
     }
   }
 }

@@ -20,6 +20,11 @@ export const OwnMachinesSchema = z.object({
   machines: z.array(z.object({ peer: z.string(), friend: z.string().optional() }))
 })
 
+export const SecretsAllowSchema = z.strictObject({
+  allow: z.array(z.string().regex(/^[0-9a-f]{32}$/)).describe('the `id` of each entry of `secrets` in an `ERR_SECRET`')
+})
+export const AllowedSecretsSchema = z.object({ allowed: z.array(z.string()) })
+
 export const PrivacyChangeSchema = z.strictObject({ only: apiSchema(only) })
 /** `only` restricts which providers may run jobs. It is empty until the owner sets it. */
 export const PrivacySchema = z.object({ only: z.string() })

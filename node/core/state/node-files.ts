@@ -69,6 +69,7 @@ export const STATE: readonly StateRow[] = [
   rows('pause.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.pause, replacement: {} }),
   // A backup would bring back a yes that the user has withdrawn.
   rows('consent.json', 'reset', ['private', 'early'], { schema: SCHEMAS.consent }),
+  rows('allowed-secrets.json', 'reset', ['private'], { schema: SCHEMAS.allowedSecrets }),
   rows('mandate.json', 'reset', ['private'], { schema: SCHEMAS.mandate }),
   rows('hub-tokens.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.hubTokens }),
   rows('bucket-logins.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.bucketLogins }),

@@ -136,6 +136,7 @@ export const SCHEMAS = {
         })
       )
     }),
+  allowedSecrets: () => z.object({ ids: strings() }),
   setup: () => z.object({ packages: strings() }),
   pause: () => z.object({ untilAt: z.number().optional() }),
   hubTokens: () => z.record(z.string(), z.string()),

@@ -34,6 +34,7 @@ const SAMPLES: Record<string, object> = {
   'wallet.json': { settings: {}, channels: [], claims: [] },
   'owner.json': { token: 't', owner: 'o', network: 'lab', bootstrap: [] },
   'agents.json': { expenses: [{ name: 'j', endsAt: 1, mostMicro: 1 }] },
+  'allowed-secrets.json': { ids: [] },
   'consent.json': { answers: [] },
   'setup.json': { packages: ['nftables'] },
   'pause.json': { untilAt: 1 },

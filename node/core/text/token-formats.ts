@@ -1,27 +1,127 @@
-/** The formats of well-known access tokens. They are complete, so that data does not match: `AKIA` is also a peptide. */
+/**
+ * The formats of well-known secrets. They are complete, so that data does not match. Each has `MIN_WORD_LENGTH` letters,
+ * digits, dashes or underscores in a row, or one of the `MARKERS`: the search of uploads looks nowhere else.
+ */
+import { tryParseJson } from './json.ts'
+
+export const MIN_WORD_LENGTH = 20
+export const MARKERS: readonly string[] = ['://', 'PRIVATE KEY']
+
+interface Format {
+  /** For messages. */
+  name: string
+  pattern: RegExp
+  /** Whether a match is of no use to anybody. */
+  isHarmless?: (token: string) => boolean
+}
 
 const TOKEN_FORMATS = {
-  huggingFace: /\bhf_[A-Za-z0-9]{20}/,
-  openAi: /\bsk-(?:\w+-){0,2}[A-Za-z0-9]{20}/,
-  openAiProjectOrAnthropic: /\bsk-(?:proj|svcacct|admin|ant)-[\w-]{40}/,
-  gitHubClassic: /\bghp_[A-Za-z0-9]{20}/,
-  gitHubApp: /\bgh[osur]_[A-Za-z0-9]{36}/,
-  gitHubFineGrained: /\bgithub_pat_[A-Za-z0-9]{22}_[A-Za-z0-9]{59}/,
-  gitLab: /\bglpat-[\w-]{20}/,
-  slack: /\bxox[a-z]-\d+-[A-Za-z0-9-]{10}/,
-  aws: /\b(?:AKIA|ASIA)[A-Z0-9]{16}\b/,
-  google: /\bAIza[\w-]{35}(?![\w-])/,
-  wandbLogin: /\bwandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/,
-  jsonWebToken: /(?<![\w-])eyJ[\w-]{8,}\.eyJ[\w-]{8,}\./,
-  privateKey: /PRIVATE KEY-----/,
-  joinToken: /swarm-token-[A-Za-z0-9]{64}/,
-  recoveryKey: /swarm-recovery-[A-Za-z0-9]{40}/
-}
+  huggingFace: { name: 'a Hugging Face token', pattern: /hf_(?:oauth_[\w.-]{20,}|[A-Za-z0-9]{20,})/ },
+  openAi: { name: 'an OpenAI key', pattern: /sk-(?:\w+-){0,2}[A-Za-z0-9]{20,}/ },
+  openAiProjectOrAnthropic: { name: 'an OpenAI or Anthropic key', pattern: /sk-(?:proj|svcacct|admin|ant)-[\w-]{40,}/ },
+  gitHubClassic: { name: 'a GitHub token', pattern: /ghp_[A-Za-z0-9]{20,}/ },
+  gitHubApp: { name: 'a GitHub token', pattern: /gh[osur]_(?:[A-Za-z0-9]{36,}|\d+_eyJ[\w.-]{30,})/ },
+  gitHubFineGrained: { name: 'a GitHub token', pattern: /github_pat_[A-Za-z0-9]{22}_[A-Za-z0-9]{59}/ },
+  gitLab: { name: 'a GitLab token', pattern: /glpat-[\w-]{20,}/ },
+  slack: { name: 'a Slack token', pattern: /xox[a-z]-\d+-[A-Za-z0-9-]{13,}/ },
+  // A presigned URL has only the key's ID.
+  aws: {
+    name: 'an AWS key',
+    pattern: /A[KS]IA(?<!(?:Credential|AWSAccessKeyId)=....)[A-Z0-9]{16}\b/,
+    isHarmless: isPeptide
+  },
+  google: { name: 'a Google key', pattern: /AIza[\w-]{35}(?![\w-])/ },
+  gemini: { name: 'a Gemini key', pattern: /AQ\.[\w-]{40,}/ },
+  wandb: { name: 'a W&B key', pattern: /wandb_v1_[\w-]{40,}/ },
+  wandbLogin: { name: 'a W&B key', pattern: /wandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/ },
+  jsonWebToken: { name: 'a JSON Web Token', pattern: /eyJ[\w-]{8,}\.eyJ[\w-]{8,}\.[\w-]{20,}/, isHarmless: isSpentJwt },
+  // Programs that parse keys have the first line too, so the base64 must follow.
+  privateKey: {
+    name: 'a private key',
+    pattern:
+      /PRIVATE KEY(?: BLOCK)?-----(?:[\s"',+]|\\{1,2}[nr]?|(?:Version|Comment): [^\n\\]{1,80}){0,40}[A-Za-z0-9+/]{40}[\w+/\s\\]{0,200}/
+  },
+  urlPassword: {
+    name: 'a password in a URL',
+    pattern: /:\/\/(?:[^\s/:]{0,256}:[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256})@/,
+    isHarmless: isPlaceholderLogin
+  },
+  // The file of a node's key is binary, and the search converts it to base64.
+  nodeKey: { name: "a Swarm node's key", pattern: /CAESQ[A-Za-z0-9+/]{86}(?![A-Za-z0-9+/])/ },
+  recoveryKey: { name: "a Swarm network's recovery key", pattern: /swarm-recovery-[A-Za-z0-9]{40,}/ },
+  joinToken: { name: 'a Swarm join token', pattern: /swarm-token-[A-Za-z0-9]{56,}/ },
+  invitation: { name: 'a Swarm invitation', pattern: /swarm-friend-[A-Za-z0-9]{56,}/ },
+  serviceInvitation: { name: 'an invitation to a Swarm service', pattern: /swarm-invitation-eyJ[\w.-]{64,}/ },
+  projectKey: { name: 'a Swarm project key', pattern: /swarm-project-eyJ[\w-]{64,}/ },
+  apiToken: { name: "a Swarm node's API token", pattern: /swarm-api-[\w-]{43}(?![\w-])/, isHarmless: isName },
+  serviceKey: { name: "a Swarm service's API key", pattern: /swarm-[\w-]{32}(?![\w-])/, isHarmless: isName }
+} satisfies Record<string, Format>
 
 export type TokenFormat = keyof typeof TOKEN_FORMATS
 
-const ALL_FORMATS = Object.keys(TOKEN_FORMATS) as TokenFormat[]
+export interface Token {
+  format: TokenFormat
+  text: string
+}
 
-export function hasToken(text: string, formats: readonly TokenFormat[] = ALL_FORMATS): boolean {
-  return formats.some((format) => TOKEN_FORMATS[format].test(text))
+const FORMATS = Object.entries(TOKEN_FORMATS) as Array<[TokenFormat, Format]>
+
+/** One pass rules out nearly all texts. Its source also tells whether a cached search used the same table. */
+export const ANY_FORMAT: RegExp = new RegExp(FORMATS.map(([, { pattern }]) => pattern.source).join('|'))
+
+/** Placeholders, and the examples in the manuals of AWS, GitHub, Google and Slack. */
+const EXAMPLE =
+  /example|x{12}|your[-_]?(?:\w+[-_])?(?:token|key)|_16C7e42F292c|_1B4a2e778383|AIzaSyDaGmWKa4JsXZ|-17653672481-/i
+/** The end of a word, unless it is an escape such as `\n` in a notebook, or `%3D` in a URL. */
+const INSIDE_WORD = /(?<!\\|%[0-9A-F]?)[A-Za-z0-9]$/
+
+export function tokensIn(text: string): Token[] {
+  if (!ANY_FORMAT.test(text)) return []
+  return FORMATS.flatMap(([format, { pattern, isHarmless }]) =>
+    [...text.matchAll(new RegExp(pattern, 'g'))]
+      .filter(({ index }) => format === 'urlPassword' || !INSIDE_WORD.test(text.slice(Math.max(0, index - 3), index)))
+      .filter(([token]) => !EXAMPLE.test(token) && isHarmless?.(token) !== true)
+      .map(([token]) => ({ format, text: token }))
+  )
+}
+
+export function hasToken(text: string, formats?: readonly TokenFormat[]): boolean {
+  return tokensIn(text).some(({ format }) => formats?.includes(format) ?? true)
+}
+
+export function nameOfFormat(format: TokenFormat): string {
+  return TOKEN_FORMATS[format].name
+}
+
+/** One in 2,000 keys has only the letters of amino acids. */
+function isPeptide(token: string): boolean {
+  return /^[AC-IK-NP-TV-WY]+$/.test(token)
+}
+
+/** Such as `swarm-results-of-the-second-long-run`. Random text has both cases. */
+function isName(token: string): boolean {
+  return !/[A-Z].*[A-Z]/.test(token)
+}
+
+/** Whether it has expired, or is the example of jwt.io. */
+function isSpentJwt(token: string): boolean {
+  const payload = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()
+  const { exp = Infinity, sub } = (tryParseJson(payload) ?? {}) as { exp?: number; sub?: string }
+  return exp * 1000 < Date.now() || sub === '1234567890'
+}
+
+/** Shell, make and template variables, masked values, and text that merely follows a URL with a port. */
+const PLACEHOLDER =
+  /["`{}<>[\]]|'[,+]|^(?:\$\w+|\$+\(.*|%(?:\(\w+\))?s|%[a-z_]+%|[*x.]+|x-oauth-basic|(?:your|my)?[-_]?(?:pass(?:word|wd)?|pwd|secret|token|api[-_]?key))$/i
+
+/** Manuals are full of logins such as `foo:bar`. */
+const MIN_PASSWORD_LENGTH = 6
+
+function isPlaceholderLogin(login: string): boolean {
+  const [user = '', ...rest] = login.slice('://'.length, -1).split(':')
+  const password = rest.join(':')
+  // A token can take the place of the user's name.
+  if (/^[\w-]{32,}$/.test(user)) return false
+  // Local services have logins such as postgres:postgres.
+  return user === password || (password !== '' && password.length < MIN_PASSWORD_LENGTH) || PLACEHOLDER.test(password)
 }

@@ -39,7 +39,7 @@ const REQUIREMENTS =
   '*requirements*.txt *requirements*.in requirements/*.txt requirements/*.in *constraints*.txt *reqs*.txt'
 
 /** A password or token in a URL, other than a variable or a placeholder such as `<password>`. */
-export const LITERAL_LOGIN: RegExp =
+const LITERAL_LOGIN =
   /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|(?:\$[A-Z_]+|x-oauth-basic|password|pass|token)@)[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
 
 /** Larger candidate files are not read, because keys are much smaller. */
@@ -48,7 +48,7 @@ const MAX_CANDIDATE_BYTES = 64 * 1024
 const MAX_REQUIREMENTS_BYTES = 2 << 20
 const MAX_LISTED_PER_FOLDER = 3
 
-export function anyOf(list: string, suffixPattern: string): RegExp {
+function anyOf(list: string, suffixPattern: string): RegExp {
   const sources = (list.match(/\S+/g) ?? []).map((each) => each.replaceAll('.', '\\.').replaceAll('*', '[^/]*'))
   return new RegExp(`(?:^|/)(?:${sources.join('|')})${suffixPattern}`, 'i')
 }

@@ -34,8 +34,11 @@ async function isNodeKey(file: string): Promise<boolean> {
   const stats = await stat(bytesOf(file)).catch(() => undefined)
   if (stats?.isFile() !== true || stats.size !== KEY_BYTES) return false
   // Another user's key is unreadable, so a matching length is enough.
-  const key = await readFile(bytesOf(file)).catch(() => KEY_PREFIX)
-  return key.subarray(0, KEY_PREFIX.length).equals(KEY_PREFIX)
+  return await readFile(bytesOf(file)).then(isKeyContent, () => true)
+}
+
+export function isKeyContent(bytes: Buffer): boolean {
+  return bytes.length === KEY_BYTES && bytes.subarray(0, KEY_PREFIX.length).equals(KEY_PREFIX)
 }
 
 /**

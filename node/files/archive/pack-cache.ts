@@ -7,6 +7,7 @@ import { closeSync, linkSync, openSync, readSync, rmSync, type Stats, statfsSync
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Blob } from '../../../protocol/messages/messages.ts'
+import type { Finding } from './secret-search.ts'
 import type { ArchiveDigest } from './patch/archive-digest.ts'
 import type { ListedGroup } from './patch/group-list.ts'
 import { damagedError, type Run } from './patch/patch-file.ts'
@@ -32,6 +33,14 @@ export interface PackedGroup extends Run, ListedGroup {
   contentCrc: number
   /** Whether any later change to its files is guaranteed to change their stamps. */
   isSettled: boolean
+  /** What the search of its files found. Absent for nearly all groups. */
+  found?: Found | undefined
+}
+
+export interface Found {
+  secrets: Finding[]
+  /** The files that have the project's absolute path. */
+  withLocalPath: string[]
 }
 
 /**
@@ -124,16 +133,13 @@ function tryLink(file: string, link: string): string | undefined {
 export class CachedArchive implements Disposable {
   readonly groups: ReadonlyMap<string | undefined, PackedGroup>
   readonly digest: ArchiveDigest
-  /** The stamps of the files that contained no secrets, by path. See `PasswordOptions`. */
-  readonly clean: Map<string, string>
   readonly patch: GroupFile | undefined
   /** Ownership passes to the next archive if that one is a patch too. */
   base: BaseArchive | undefined
 
-  constructor(groups: readonly PackedGroup[], parts: Pick<CachedArchive, 'digest' | 'clean' | 'patch' | 'base'>) {
+  constructor(groups: readonly PackedGroup[], parts: Pick<CachedArchive, 'digest' | 'patch' | 'base'>) {
     this.groups = new Map(groups.map((group) => [group.key, group]))
     this.digest = parts.digest
-    this.clean = parts.clean
     this.patch = parts.patch
     this.base = parts.base
   }

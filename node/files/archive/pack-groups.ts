@@ -5,11 +5,22 @@
  */
 import { createHash } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, readSync, type Stats } from 'node:fs'
+import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
-import { type CachedArchive, type GroupFile, type PackedGroup, createSettledCheck, stampOf } from './pack-cache.ts'
+import { originalPath } from './ignore-files.ts'
+import { hasLocalPath } from './include/local-path.ts'
+import {
+  type CachedArchive,
+  type Found,
+  type GroupFile,
+  type PackedGroup,
+  createSettledCheck,
+  stampOf
+} from './pack-cache.ts'
+import { SecretSearch, type Secrets, secretsIn } from './secret-search.ts'
 import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
 import { deletedFileMessage, isGone, type SelectedEntry, unreadableFileError } from './select.ts'
 import { ChangedError, entryHeader, FILE_GREW_WARNING, paddingOf, type WrittenFiles } from './write-tar.ts'
@@ -44,10 +55,13 @@ export class GroupPacker {
   readonly #written: WrittenFiles
   readonly #cachedArchive: CachedArchive | undefined
   readonly #isSettled: ReturnType<typeof createSettledCheck>
+  readonly #searches: boolean
   readonly #pause = pacer()
   #offset = FRAME_START.length
 
-  constructor(written: WrittenFiles, cachedArchive: CachedArchive | undefined, nowAt: number) {
+  /** @param searches whether to fill in `PackedGroup.found` */
+  constructor(written: WrittenFiles, cachedArchive: CachedArchive | undefined, nowAt: number, searches = false) {
+    this.#searches = searches
     this.#written = written
     this.#cachedArchive = cachedArchive
     this.#isSettled = createSettledCheck(nowAt)
@@ -116,13 +130,17 @@ export class GroupPacker {
     cachedGroup: PackedGroup | undefined
   ): Iterable<Buffer> | AsyncIterable<Buffer> | undefined {
     const [first] = groupEntries as [GroupEntry]
-    if (first.type === 'file' && first.info.size > CHUNK_BYTES) return this.#stream(dir, first.path)
+    if (first.type === 'file' && first.info.size > CHUNK_BYTES) return this.#stream(dir, first.path, group)
     const loaded = groupEntries.flatMap(
       (entry) => this.#skipIfDeleted(dir, entry.path, () => this.#read(dir, entry)) ?? []
     )
     group.contentCrc = loaded.reduce((crc, { bytes }) => addCrc(crc, bytes), loaded.length)
     if (cachedGroup?.contentCrc === group.contentCrc) return undefined
     this.#count(loaded)
+    for (const { path, bytes } of this.#searches ? loaded.filter(({ type }) => type === 'file') : []) {
+      addSecrets(group, dir, path, secretsIn(bytes))
+      if (hasLocalPath(originalPath(dir), path, bytes)) foundIn(group).withLocalPath.push(path)
+    }
     return loaded.length === 0 ? [] : [compressGroup(loaded)]
   }
 
@@ -131,6 +149,7 @@ export class GroupPacker {
     group.digest = cachedGroup.digest
     group.packedCrc = cachedGroup.packedCrc
     group.isInBase = cachedGroup.isInBase
+    group.found = cachedGroup.found
     this.#count(groupEntries)
     const { patch } = this.#cachedArchive as CachedArchive
     if (cachedGroup.isInBase) group.at = cachedGroup.at
@@ -163,16 +182,18 @@ export class GroupPacker {
     throw new ChangedError(path)
   }
 
-  async *#stream(dir: string, path: string): AsyncGenerator<Buffer> {
+  async *#stream(dir: string, path: string, group: PackedGroup): AsyncGenerator<Buffer> {
     using file = this.#skipIfDeleted(dir, path, () => new SourceFile(dir, path))
     if (file === undefined) return
     const { info } = file
     let crc = 0
     let length = 0
+    const search = this.#searches ? new SecretSearch() : undefined
     async function* content(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
       for (const chunk of chunks) {
         crc = addCrc(crc, chunk)
         length += chunk.length
+        search?.add(chunk)
         yield chunk
       }
       yield paddingOf(info.size)
@@ -182,6 +203,7 @@ export class GroupPacker {
     if (file.hasChanged() && (await file.crc(this.#pause)) !== crc) throw new ChangedError(path)
     this.#noteGrowth(file)
     this.#count([{ path, type: 'file', info }])
+    addSecrets(group, dir, path, search?.secrets)
   }
 
   #noteGrowth(file: SourceFile): void {
@@ -200,6 +222,14 @@ export class GroupPacker {
       return undefined
     }
   }
+}
+
+function foundIn(group: PackedGroup): Found {
+  return (group.found ??= { secrets: [], withLocalPath: [] })
+}
+
+function addSecrets(group: PackedGroup, dir: string, path: string, secrets: Secrets | undefined): void {
+  if (secrets !== undefined) foundIn(group).secrets.push({ ...secrets, file: join(dir, path) })
 }
 
 /** zlib resets the CRC when given an empty buffer. */

@@ -22,8 +22,8 @@ import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
-import { hasLocalPath, localPathWarnings } from './include/local-path.ts'
-import { type PasswordOptions, passwordWarnings } from './passwords.ts'
+import { localPathWarnings } from './include/local-path.ts'
+import { type Finding, secretsOfCommit } from './secret-search.ts'
 import { type Repository, uploadRoot } from './upload-root.ts'
 
 export interface PackedArchive {
@@ -39,8 +39,10 @@ export interface PackedArchive {
    * during packing.
    */
   leftOut: string[]
-  /** Warnings about the uploaded content, such as a password in a file. */
+  /** Warnings about the uploaded content, such as the project's absolute path in a file. */
   uploadWarnings?: string[] | undefined
+  /** The files with known secrets, if there are any. */
+  secrets?: Finding[] | undefined
   /** Set for a large archive if `mayPatch` is true. See `group-list.ts`. */
   groupList?: Buffer
   /**
@@ -118,13 +120,10 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
       ? { entries: [], leftOut: [], warnings: [], outerLinks: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository, included: options.included })
   using earlier = cache?.take(dir)
-  const clean = earlier?.clean ?? new Map<string, string>()
-  const nowAt = cache?.now() ?? 0
-  if (isOwn !== false) warnings.push(...(await contentWarnings(dir, entries, { clean, nowAt })))
   const partial = join(into, `.partial-${randomUUID()}`)
   const gitParent = `${partial}-git`
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
-  const packer = new GroupPacker(written, earlier, nowAt)
+  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0, isOwn !== false)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
@@ -150,11 +149,16 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     checkSize(sizeBytes)
     const { maxUnpackedBytes } = limitsFor(sizeBytes)
     if (written.bytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
-    const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier, clean }, options)
+    const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier }, options)
+    const found = packer.groups.flatMap((group) => group.found ?? [])
+    const secrets = [...found.flatMap((each) => each.secrets), ...secretsOfCommit(dir, repository)]
+    const withLocalPath = found.flatMap((each) => each.withLocalPath)
+    warnings.push(...localPathWarnings(originalPath(dir), withLocalPath))
     return {
       ...stored,
       files: written.files,
       leftOut,
+      ...(secrets.length > 0 && { secrets }),
       ...(warnings.length > 0 && { uploadWarnings: warnings })
     }
   } catch (cause) {
@@ -164,19 +168,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   }
 }
 
-async function contentWarnings(dir: string, entries: SelectedEntry[], options: PasswordOptions): Promise<string[]> {
-  const localDir = originalPath(dir)
-  const paths: string[] = []
-  const alsoFinds = (path: string, text: string): boolean => {
-    const isFound = hasLocalPath(localDir, path, text)
-    if (isFound) paths.push(path)
-    return isFound
-  }
-  const passwords = await passwordWarnings(dir, entries, { ...options, alsoFinds })
-  return [...passwords, ...localPathWarnings(localDir, paths)]
-}
-
-interface PackedGroups extends Pick<CachedArchive, 'clean'> {
+interface PackedGroups {
   dir: string
   /** An archive of the groups that are not in the base. */
   partial: string
@@ -188,7 +180,7 @@ interface PackedGroups extends Pick<CachedArchive, 'clean'> {
 
 /** Stores the archive, as a patch or in full, and adds it to the cache. */
 async function store(
-  { dir, partial, groups, sizeBytes, earlier, clean }: PackedGroups,
+  { dir, partial, groups, sizeBytes, earlier }: PackedGroups,
   { into, cache, mayPatch = false, signal }: PackOptions
 ): Promise<Pick<PackedArchive, 'file' | 'sha256' | 'sizeBytes' | 'groupList' | 'parts'>> {
   using newGroupsFile = new GroupFile(partial)
@@ -203,7 +195,7 @@ async function store(
 
   const parts = mayPatch && base !== undefined ? await storeAsPatch(partial, groups, base, into) : undefined
   if (parts !== undefined && earlier !== undefined) {
-    cache?.put(dir, new CachedArchive(groups, { digest, clean, base, patch: new GroupFile(parts.patch.file) }))
+    cache?.put(dir, new CachedArchive(groups, { digest, base, patch: new GroupFile(parts.patch.file) }))
     earlier.base = undefined
     return { ...archive, parts }
   }
@@ -221,7 +213,7 @@ async function store(
     at += group.length
   }
   const newBase = new BaseArchive(file, blob, isLarge && sizeBytes <= MAX_BASE_BYTES ? cache.linkDir : undefined)
-  cache.put(dir, new CachedArchive(groups, { digest, clean, base: newBase, patch: undefined }))
+  cache.put(dir, new CachedArchive(groups, { digest, base: newBase, patch: undefined }))
   return archive
 }
 

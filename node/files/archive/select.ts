@@ -26,7 +26,7 @@ const LOCAL_VENV = 'a virtual environment only works on this machine'
 export interface Selection {
   entries: SelectedEntry[]
   leftOut: string[]
-  /** Warnings about git rules that were not applied, and about included tokens. */
+  /** Warnings about git rules that were not applied. */
   warnings: string[]
   /** The links that lead out of the folder, which `leftOut` describes too. */
   outerLinks: string[]
@@ -183,7 +183,6 @@ export async function selectEntries(
     )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   selection.leftOut.push(...inclusion.notes(), ...(await outerLinkNotes(rootDir, outerLinks, rootRules, subdir)))
-  selection.warnings.push(...inclusion.warnings())
   if (tracked.unchecked.length > 0)
     selection.leftOut.push(
       `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`

@@ -60,20 +60,26 @@ export async function buildManifest(files: readonly SourceFile[], name = '', sig
 /**
  * The SHA-256 digests of a file's chunks, concatenated. Undefined if the file is shorter than `sizeBytes`.
  * @param start the offset in the file at which to start
+ * @param onChunk sees the chunks in order, while they are hashed
  */
 export async function hashChunks(
   handle: FileHandle,
   sizeBytes: number,
   chunkBytes: number,
-  start = 0
+  start = 0,
+  onChunk: (bytes: Uint8Array) => void = () => {}
 ): Promise<Uint8Array | undefined> {
   const count = Math.ceil(sizeBytes / chunkBytes)
   const digests = Buffer.alloc(count * DIGEST_BYTES)
+  let shown: Promise<unknown> = Promise.resolve()
   const hashChunk = async (index: number): Promise<boolean> => {
     const length = Math.min(chunkBytes, sizeBytes - index * chunkBytes)
-    const bytes = await readExactly(handle, start + index * chunkBytes, length)
-    if (bytes === undefined) return false
-    digests.write(await sha256(bytes), index * DIGEST_BYTES, 'hex')
+    const reading = readExactly(handle, start + index * chunkBytes, length)
+    const hashing = reading.then(async (read) => read && (await sha256(read)))
+    shown = Promise.all([reading, shown]).then(([read]) => read && onChunk(read))
+    const [bytes, digest] = await Promise.all([reading, hashing, shown])
+    if (bytes === undefined || digest === undefined) return false
+    digests.write(digest, index * DIGEST_BYTES, 'hex')
     returnBuffer(bytes)
     return true
   }

@@ -50,7 +50,7 @@ export class ConvertedSets {
         set.path = await this.#copy(job, set)
         results.push(set.path)
       }
-      data.push(set)
+      data.push({ ...set, ...(convertedFrom !== undefined && { convertedFrom }) })
     }
     return { ...submission, data, origin: { ...submission.origin, paths, results } }
   }

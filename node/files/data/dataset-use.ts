@@ -29,6 +29,8 @@ export interface JobOrigin {
    * without a workload.
    */
   setting?: string | undefined
+  /** A file with a known secret, for which only the user's own machines may get the job. */
+  secretIn?: string | undefined
   /** Whether the workload replaces the job if it is stopped. */
   isReplica?: boolean
   /** Whether the workload resubmits the job if its provider is lost. */

@@ -86,9 +86,14 @@ export class InPlaceSet implements ServedBlob {
  * afterwards.
  * @throws DataError changed, unreadable
  */
-export async function hashFile(file: string, stamp: FileStamp, chunkBytes: number): Promise<Uint8Array> {
+export async function hashFile(
+  file: string,
+  stamp: FileStamp,
+  chunkBytes: number,
+  onChunk?: (bytes: Uint8Array) => void
+): Promise<Uint8Array> {
   await using handle = await openFile(file)
-  const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes)
+  const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes, 0, onChunk)
   if (digests === undefined || !sameStamp(stampOf(await handle.stat({ bigint: true })), stamp)) throw changedError(file)
   return digests
 }

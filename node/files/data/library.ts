@@ -8,6 +8,8 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import { type Finding, SEARCH_VERSION, SecretSearch, type Secrets } from '../archive/secret-search.ts'
 import { chunksFrom } from '../blob/chunker.ts'
 import { BlobError } from '../blob/errors.ts'
 import {
@@ -27,6 +29,7 @@ import { omitUndefined } from '../../core/given.ts'
 
 /** The maximum length of a dataset's root path, which is part of a key in the store. */
 const MAX_ROOT_BYTES = 4096
+const MAX_RECENT_SETS = 1000
 
 /** A data set with a name on this node. */
 export interface NamedData {
@@ -42,6 +45,9 @@ export interface NamedData {
 interface HashedFile extends FileStamp {
   chunkBytes: number
   digests: string
+  /** The `SEARCH_VERSION` of `secrets`. A file with another one is read again. */
+  searchedWith?: string
+  secrets?: Secrets | undefined
 }
 
 /**
@@ -51,6 +57,8 @@ interface HashedFile extends FileStamp {
 export class DataLibrary {
   #section: Section
   #names = new Map<string, NamedData>()
+  /** Of the sets that were hashed last, by `keyOf`. */
+  readonly #findings = new RecentMap<string, Finding[]>(MAX_RECENT_SETS)
 
   constructor(section: Section) {
     this.#section = section
@@ -138,14 +146,30 @@ export class DataLibrary {
     const scannedFiles = await scan(root, false, isResult, except)
     const chunkBytes = chunkBytesOf(root, scannedFiles)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
+    const findings: Finding[] = []
     for (const scanned of scannedFiles) {
-      const digests = await this.#digestsOf(scanned, chunkBytes)
-      files.push({ path: scanned.path, chunks: chunksFrom(digests, scanned.stamp.sizeBytes, chunkBytes) })
+      const { digests, secrets } = await this.#hashed(scanned, chunkBytes)
+      const chunks = chunksFrom(digestBytes(digests), scanned.stamp.sizeBytes, chunkBytes)
+      files.push({ path: scanned.path, chunks })
+      if (secrets !== undefined) findings.push({ ...secrets, file: scanned.file })
     }
     const present = new Set(scannedFiles.map(({ file }) => file))
     await this.#forgetDigests((await this.#filesBelow(root)).filter((file) => !present.has(file)))
     const manifest = encodeBlobManifest({ name: '', chunker: fixedChunker(chunkBytes), files })
+    this.#findings.set(keyOf(root, manifest.digest), findings)
     return this.#inPlace(root, manifest, scannedFiles)
+  }
+
+  /**
+   * The known secrets in a dataset, which are found while it is hashed.
+   * @param digest that of its manifest, if it was just hashed
+   * @throws DataError
+   */
+  async secretsIn(root: string, digest: Digest = '', except?: readonly string[]): Promise<Finding[]> {
+    const known = this.#findings.get(keyOf(root, digest))
+    if (known !== undefined) return known
+    const { sealed } = await this.hash(root, false, except)
+    return await this.secretsIn(root, sealed.digest, except)
   }
 
   /**
@@ -197,9 +221,9 @@ export class DataLibrary {
       const { file } = locations[at]!
       const stats = await stat(file, { bigint: true }).catch(() => undefined)
       if (stats?.isFile() !== true || Number(stats.size) !== sizeBytes) return file
-      const digests = await this.#digestsOf({ file, stamp: stampOf(stats) }, chunkBytes)
+      const { digests } = await this.#hashed({ file, stamp: stampOf(stats) }, chunkBytes)
       const expected = manifest.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
-      if (Buffer.from(digests).toString('hex') !== expected.join('')) return file
+      if (Buffer.from(digests, 'base64').toString('hex') !== expected.join('')) return file
     }
     return undefined
   }
@@ -231,24 +255,29 @@ export class DataLibrary {
     return new InPlaceSet(root, manifest, files, async (file) => await this.#forgetDigests([file]))
   }
 
-  /** The digests of a file's chunks. Reads the file only if it is new or has changed. */
-  async #digestsOf({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array> {
-    const cached = await this.cachedDigests({ file, stamp }, chunkBytes)
-    if (cached !== undefined) return cached
-    const digests = await hashFile(file, stamp, chunkBytes)
-    const record: HashedFile = { ...stamp, chunkBytes, digests: Buffer.from(digests).toString('base64') }
+  /** Reads the file only if it is new or has changed. */
+  async #hashed({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<HashedFile> {
+    const cached = await this.#cached({ file, stamp }, chunkBytes)
+    if (cached?.searchedWith === SEARCH_VERSION) return cached
+    const search = new SecretSearch()
+    const digests = Buffer.from(await hashFile(file, stamp, chunkBytes, (chunk) => search.add(chunk))).toString(
+      'base64'
+    )
+    const record: HashedFile = { ...stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
     await this.#section.put(`file ${file}`, Buffer.from(JSON.stringify(record)))
-    return digests
+    return record
   }
 
   /** The cached digests of a file's chunks, or undefined if the file is new or has changed. */
-  async cachedDigests({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array | undefined> {
+  async cachedDigests(found: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array | undefined> {
+    const cached = await this.#cached(found, chunkBytes)
+    return cached && digestBytes(cached.digests)
+  }
+
+  async #cached({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<HashedFile | undefined> {
     const bytes = await this.#section.get(`file ${file}`)
-    if (bytes === undefined) return undefined
-    const record = storedJson<HashedFile>(bytes)
-    return sameStamp(record, stamp) && record.chunkBytes === chunkBytes
-      ? new Uint8Array(Buffer.from(record.digests, 'base64'))
-      : undefined
+    const record = bytes && storedJson<HashedFile>(bytes)
+    return record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined
   }
 
   async #forgetDigests(files: readonly string[]): Promise<void> {
@@ -264,6 +293,10 @@ export class DataLibrary {
     }
     return files
   }
+}
+
+function digestBytes(base64: string): Uint8Array {
+  return new Uint8Array(Buffer.from(base64, 'base64'))
 }
 
 /** The local paths of a manifest's files. */

@@ -3,7 +3,7 @@
  * the job's members until it ends.
  */
 import { stat } from 'node:fs/promises'
-import { basename, isAbsolute } from 'node:path'
+import { basename, isAbsolute, join } from 'node:path'
 import type { Dataset, Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
@@ -140,4 +140,12 @@ export function jobImage({ list, root, ...image }: PinnedImage): JobImage {
 
 function toJobImage({ digest: sha256, bytes, sizeBytes }: Manifest, name: string, root: string): JobImage {
   return { name, root, manifest: { sha256, sizeBytes: bytes.length }, sizeBytes }
+}
+
+/** The whole build context counts, since only the builder knows what ends up in the image. */
+export async function filesOfImage(path: string): Promise<string[]> {
+  const { needsImageBuild } = await import('./file/build.ts')
+  if (!(await needsImageBuild(path))) return [path]
+  const { readContext } = await import('./file/build-context.ts')
+  return (await readContext(path)).entries.flatMap((entry) => (entry.type === 'file' ? join(path, entry.path) : []))
 }

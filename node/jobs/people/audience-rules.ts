@@ -127,6 +127,7 @@ export function rulesOfJob(
     obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
     obeysDefault ? defaultRule : undefined,
     parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
+    origin?.secretIn === undefined ? undefined : parseRule('mine', `the secret in ${origin.secretIn} (only mine)`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules

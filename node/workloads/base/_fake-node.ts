@@ -13,7 +13,7 @@ import type { JobResult, JobSubmission, JobView, PortTarget } from '../../jobs/j
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { ReplicaNode } from './replicas/replica.ts'
-import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import { NO_DATASET_RULES, NO_SECRET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 /** Answers like an engine, and tells in `x-replica` which replica it is. */
@@ -42,6 +42,7 @@ export class FakeNode implements ReplicaNode {
   })
   costs = NO_COSTS
   datasetRules = NO_DATASET_RULES
+  secrets = NO_SECRET_RULES
   readonly noted: SwarmEvent[] = []
   /** Its hub has one commit of each model. */
   readonly pinImage = async (asked: string): Promise<string> => `${asked}@sha256:${'c0'.repeat(32)}`

@@ -8,7 +8,7 @@ import type { ProgramJob } from './program-job.ts'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 
-export type RulesNode = Pick<SwarmNode, 'datasetRules'>
+export type RulesNode = Pick<SwarmNode, 'datasetRules' | 'secrets'>
 
 /**
  * Records the directory that the job's archive is packed from, and the current value of the setting `only`, which the

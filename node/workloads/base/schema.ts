@@ -16,6 +16,9 @@ export const WorkloadSchema = z.object({
   version: Count.describe('increases with each change; pass it as `since` to wait for the next'),
   cost: CostField,
   restrictedBy: z.array(z.string()).optional().describe('on submission: the rules that restrict its providers'),
-  uploadWarnings: z.array(z.string()).optional().describe('warnings about uploaded content, such as a password'),
+  uploadWarnings: z
+    .array(z.string())
+    .optional()
+    .describe('warnings about uploaded content, such as a local path in a file'),
   leftOut: z.array(z.string()).optional().describe('on submission: what was not uploaded, and why')
 })

@@ -24,7 +24,7 @@ const RETRY_MS = 5_000
 const LOAD_MS = 600_000
 
 export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait' | 'damage'>
-export type AdapterNode = PortNode & Pick<SwarmNode, 'attach' | 'datasetRules'>
+export type AdapterNode = PortNode & Pick<SwarmNode, 'attach' | 'datasetRules' | 'secrets'>
 
 /** The fine-tuning jobs that produce the adapters. */
 interface AdapterSource {

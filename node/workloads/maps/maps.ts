@@ -144,7 +144,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
+      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive, secrets }) => {
         const texts = [...Object.values(env), ...plan.inputs]
         const { command, project, repository } = requestedJob
         const program = {
@@ -165,7 +165,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           packOptions.without,
           packOptions.included
         )
-        const pinned = await pinJob(node, requestedJob, folder.copiesDir, undefined, await this.#jobToMatch(previous))
+        const snapshot = await pinJob(node, requestedJob, folder.copiesDir, undefined, await this.#jobToMatch(previous))
+        // A pipeline has checked its steps.
+        const pinned = step === undefined ? await node.secrets.check(snapshot, secrets, filesOf(sources)) : snapshot
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)

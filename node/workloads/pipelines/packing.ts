@@ -22,6 +22,7 @@ import { resultPaths } from '../maps/results/result-folder.ts'
 import { resultsReadBy, sourcesOf, dependenciesOf } from './order.ts'
 import type { SavedStep, StepsSubmission, StepSubmission } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
+import type { Finding } from '../../files/archive/secret-search.ts'
 import type { StepPrograms } from './step-programs.ts'
 import { checkUnwritten } from './unwritten.ts'
 
@@ -52,6 +53,7 @@ export interface PackingOptions {
 }
 
 interface Program extends Pick<PackedPipeline, 'leftOut' | 'uploadWarnings'> {
+  secrets: Finding[] | undefined
   step: Omit<PackedStep, 'key' | 'inputList'> & { code: string }
   sources: Source[]
 }
@@ -72,14 +74,15 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
   const packed: PackedStep[] = []
   const rules: string[] = []
   const restrictions = new Map<string, Restriction>()
-  for (const { step, sources } of packedPrograms) {
+  for (const { step, sources, secrets } of packedPrograms) {
     const { name, env, code, map } = step
     const after = await Promise.all(
       step.after.map(async (dependency) => (names.includes(dependency) ? dependency : jobNamed(node, dependency)))
     )
     const others = packed.map(({ job }) => job)
     const earlier = options.earlier.find((one) => one.name === name)
-    const job = await pinJob(node, withListingsOf(step.job, others), options.copiesDir, isStepResult, earlier?.job)
+    const pinned = await pinJob(node, withListingsOf(step.job, others), options.copiesDir, isStepResult, earlier?.job)
+    const job = await node.secrets.check(pinned, secrets, filesOf(sources))
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
     // Other steps' results do not exist yet. Their dataset rules are added when this step starts.
     const data = (job.data ?? []).filter((dataset) => !isStepResult(dataset))
@@ -107,7 +110,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
 }
 
 async function packProgram(
-  { dir, without: secrets = [], ...step }: StepSubmission,
+  { dir, without: envFiles = [], ...step }: StepSubmission,
   { output, steps, file: pipelineFile }: StepsSubmission,
   { programs, into, maxBytes }: PackingOptions
 ): Promise<Program> {
@@ -118,11 +121,17 @@ async function packProgram(
   const warnings: string[] = []
   const sources = await sourcesOf(step, resultPaths(output, steps), (warning) => warnings.push(warning))
   // Each provider gets only the files of its own pieces.
-  const without = [...secrets, ...(await separatelyUploadedPaths(job)), output, ...filesOfPieces(sources, command, env)]
+  const without = [
+    ...envFiles,
+    ...(await separatelyUploadedPaths(job)),
+    output,
+    ...filesOfPieces(sources, command, env)
+  ]
   const {
     file,
     sha256: archive,
     leftOut,
+    secrets,
     uploadWarnings = []
   } = await packDirectory(dir, { repository, maxBytes, without, included: includedOf(dir, job), into })
   await programs.addArchive(file, archive)
@@ -141,6 +150,7 @@ async function packProgram(
   return {
     step: { ...step, job, archive, code },
     sources,
+    secrets,
     leftOut: [...leftOut, ...(await outputNote(dir, output))],
     uploadWarnings: [...uploadWarnings, ...warnings]
   }

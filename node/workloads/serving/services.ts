@@ -170,8 +170,9 @@ export class Services extends Workloads<Service, ServiceSetup> {
       without: [...without, ...(await separatelyUploadedPaths(requestedPlan.job))]
     }
     let rules: string[] = []
-    const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
-      const snapshot = await this.#pinInputs(requestedPlan, folder.copiesDir)
+    const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive, secrets }) => {
+      const inputs = await this.#pinInputs(requestedPlan, folder.copiesDir)
+      const snapshot = { ...inputs, job: await this.#options.node.secrets.check(inputs.job, secrets) }
       const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
       rules = restrictedBy
       const pinned = await this.#pinPrices(snapshot, audience, existing?.setup)

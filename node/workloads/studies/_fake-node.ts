@@ -5,7 +5,7 @@ import { systemClock } from '../../core/clock.ts'
 import { EventLog, type LogEvent } from '../../core/events/events.ts'
 import type { JobSubmission, JobView } from '../../jobs/job.ts'
 import type { StudyNode } from './trial-jobs.ts'
-import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
+import { NO_DATASET_RULES, NO_SECRET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
 /** Returns the loss that a program reports at a step, or undefined for no report. An exception fails the program. */
@@ -23,6 +23,7 @@ export interface FakeOptions {
 export class FakeNode implements StudyNode {
   readonly costs = NO_COSTS
   readonly datasetRules = NO_DATASET_RULES
+  readonly secrets = NO_SECRET_RULES
   readonly quote = async () => []
   readonly log = new EventLog({ file: undefined, node: 'me', clock: systemClock, ring: 100_000 })
   readonly views = new Map<string, JobView>()

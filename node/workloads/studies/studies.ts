@@ -87,8 +87,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
-        const snapshot = await pinJob(node, job, folder.copiesDir)
+      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive, secrets }) => {
+        const snapshot = await node.secrets.check(await pinJob(node, job, folder.copiesDir), secrets)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
         const pinned = await pinPrices(node, snapshot, audience, existing?.job)

@@ -13,7 +13,6 @@ import { KEY_FILE } from '../../../files/archive/node-folder.ts'
 import { isGone, selectEntries, unreadableFileError } from '../../../files/archive/select.ts'
 import { ABSENT_VERSION, blocksOf, DIRECTORY_VERSION, lstatIfExists, versionOf } from './version.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
-import { passwordWarnings } from '../../../files/archive/passwords.ts'
 import type { Repository } from '../../../files/archive/upload-root.ts'
 
 /** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
@@ -47,7 +46,7 @@ export class LocalTree {
   readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
   /** The paths that the last scan excluded, with reasons. */
   leftOut: string[] = []
-  /** Warnings from the last refresh: git ignore rules that were not applied, and secrets in changed files. */
+  /** Warnings from the last refresh: git ignore rules that were not applied. */
   warnings: string[] = []
   /** Set if a directory cannot be watched. */
   watchProblem: string | undefined
@@ -58,7 +57,6 @@ export class LocalTree {
   readonly #watchers = new Map<string, FSWatcher>()
   readonly #rules = new Map<string, IgnoreRules>()
   #touched = new Set<string>()
-  readonly #changed = new Map<string, { path: string; sizeBytes: number }>()
 
   /** @param dir a path with symlinks resolved, like those in `excludedPaths` */
   constructor(dir: string, excludedPaths: readonly string[], onChange: () => void, repository?: Repository) {
@@ -89,12 +87,6 @@ export class LocalTree {
       }
       this.warnings = []
       if (this.needsScan) await this.#scan()
-      const secrets = await passwordWarnings(
-        this.dir,
-        [...this.#changed.values()].filter(({ path }) => this.entries.has(path))
-      )
-      this.warnings.push(...secrets)
-      this.#changed.clear()
     } catch (error) {
       this.needsScan = true
       throw error
@@ -197,7 +189,6 @@ export class LocalTree {
     })
     const version = target === undefined ? ownVersion : `l${target}`
     const sizeBytes = info.isFile() ? Number(info.size) : 0
-    if (version !== this.version(path)) this.#changed.set(path, { path, sizeBytes })
     this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes })
   }
 

@@ -1,4 +1,5 @@
 /** `swarm job copy JOB:PATH LOCAL` and `swarm job copy LOCAL JOB:PATH`: copies files from or to a running job. */
+import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -37,9 +38,9 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
   const { socket: apiSocket, client, job } = await connectToJob(invocation, paths.job)
   if (!paths.isDownload) {
     const { rank } = rankQuery(flags.rank)
-    // The `admit` request below fails if a dataset's `--only` rule forbids sending these files to the job's providers.
+    // This fails if a secret or a dataset's `--only` rule forbids sending these files to the job's providers.
     const json = { job, path: resolve(paths.local), rank: rank === undefined ? undefined : Number(rank) }
-    await responseJson(client.data.admit.$post({ json }))
+    await withSecretQuestion(client, { flags: {}, output }, () => responseJson(client.data.admit.$post({ json })))
   }
   using interrupt = listenForInterrupt()
   const { signal } = interrupt

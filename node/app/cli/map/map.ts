@@ -23,7 +23,8 @@ import { type MapFlags, parseMapArguments } from './flags.ts'
 import { progressText, summary } from './text.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
-import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { withSecretQuestion } from '../../connection/secret-question.ts'
+import { chooseAllowedProviders } from '../../connection/strangers.ts'
 import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
@@ -74,7 +75,6 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   const { body, project } = await settle({ client, node, ...audience })
   const { job, dir } = body
   await warnOfUnapplied(output.err, [body])
-  await confirmSecrets(invocation, [body])
   Object.assign(job, { ...audience, ...job })
   printDeletionNotice(output.err, [job])
   const onRefused = await excludeFromUploads(body.output, dir)
@@ -83,7 +83,7 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
     await withHubNotices(manager, { data: job.data }, output.err.line, () =>
       responseJson(manager.maps.$post({ json: body }))
     )
-  const view = await handover.submit('map', body, send).catch(onRefused)
+  const view = await withSecretQuestion(client, invocation, () => handover.submit('map', body, send)).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(handover.client, output.err, [view], 'worker')

@@ -43,7 +43,8 @@ import { printJobDetached } from '../../job-text/summary.ts'
 import { warnDetached } from './progress/give-up.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
-import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
+import { withSecretQuestion } from '../../connection/secret-question.ts'
+import { chooseAllowedProviders } from '../../connection/strangers.ts'
 import { warnOfUnapplied, warnUnlessOwnOutputs } from '../../connection/unapplied.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
@@ -78,8 +79,6 @@ export interface SubmitOptions extends JobOptions {
   inherited?: RunFlags
   /** Where prompts and warnings go when `--quiet` suppresses other output. */
   terminal?: Output
-  /** Warnings about passwords in a task's mounts, which the node sees as ordinary datasets. */
-  passwordWarnings?: string[]
   /**
    * Whether the flags were converted from another tool's task file, in which case the user did not request
    * `--per-node`.
@@ -149,7 +148,6 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   // With `--quiet`, the result of a followed job decides whether this warning is shown.
   const isFollowed = flags.detach !== true && flags.dryRun !== true
   const outdated = await warnOfUnapplied((isFollowed ? output : (terminal ?? output)).err, uploads)
-  if (uploads.length > 0) await confirmSecrets({ flags, output: terminal ?? output }, uploads, options.passwordWarnings)
   const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
   let submission: Submission = { ...audience, ...describedJob, ...marks, recipe }
   const { out, err } = output
@@ -168,11 +166,12 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     } catch (error) {
       if (!left.aborted) throw error
     }
-    return await handover.submit('job', submission, async (manager) =>
-      withHubNotices(manager, submission, steps.note, async () =>
+    const post = async (manager: ApiClient): ReturnType<typeof submit> =>
+      await withHubNotices(manager, submission, steps.note, async () =>
         left.aborted ? undefined : await submit(manager, submission, left)
       )
-    )
+    const asker = { flags, output: terminal ?? output }
+    return await withSecretQuestion(client, asker, () => handover.submit('job', submission, post), steps.close)
   }
   const submitted = await send().finally(steps.close)
   if (submitted === undefined) {
@@ -303,7 +302,7 @@ type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undef
 /** Prints the files excluded from the upload, and warnings about the included ones. */
 export function printUploadNotes(err: Sink, notes: UploadNotes, print: typeof warn = printDetail): void {
   for (const reason of notes.leftOut ?? []) print(err, `left out ${plain(reason)}`)
-  warnOfUpload(err, notes.uploadWarnings)
+  for (const warning of notes.uploadWarnings ?? []) warn(err, plain(warning))
 }
 
 /**

@@ -33,7 +33,8 @@ import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 import { effectiveOnly } from '../../connection/only-setting.ts'
-import { chooseAllowedProviders, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
+import { withSecretQuestion } from '../../connection/secret-question.ts'
+import { chooseAllowedProviders, type Outgoing } from '../../connection/strangers.ts'
 import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
@@ -60,12 +61,13 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const { job } = describedService
   const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
   await warnOfUnapplied(output.err, [body])
-  await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...audience, ...body.tuning.job }
   const send = async (): Promise<ServiceView> => await responseJson(client.services.$post({ json: body }))
-  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
+  const view = await withSecretQuestion(client, invocation, () =>
+    withHubNotices(client, body.job, (text) => output.err.line(text), send)
+  )
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(

@@ -27,7 +27,8 @@ import { changes, headline, stepTable, summary } from './text.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import type { Amend } from '../../submit/shell/missing.ts'
-import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { withSecretQuestion } from '../../connection/secret-question.ts'
+import { chooseAllowedProviders } from '../../connection/strangers.ts'
 import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
@@ -70,7 +71,6 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   const audience = await chooseAllowedProviders(client, invocation, outgoing)
   const body = await settle({ client, node: nodeLocation, ...audience })
   await warnOfUnapplied(output.err, body.steps)
-  await confirmSecrets(invocation, body.steps)
   printDeletionNotice(
     output.err,
     body.steps.map(({ job }) => job)
@@ -87,7 +87,9 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   await using handover = new Handover(invocation, nodeLocation, client)
   const send = async (manager: ApiClient): Promise<StepsView> =>
     await withHubNotices(manager, { data }, output.err.line, () => responseJson(manager.steps.$post({ json: body })))
-  const view = await handover.submit('pipeline', body, send).catch(onRefused)
+  const view = await withSecretQuestion(client, invocation, () => handover.submit('pipeline', body, send)).catch(
+    onRefused
+  )
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(handover.client, output.err, view.steps)

@@ -19,7 +19,8 @@ import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
-import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { withSecretQuestion } from '../../connection/secret-question.ts'
+import { chooseAllowedProviders } from '../../connection/strangers.ts'
 import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
@@ -55,14 +56,13 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const { body, project } = await settle({ client, node: nodeLocation, ...audience })
   const { job } = body
   await warnOfUnapplied(output.err, [body])
-  await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   const onRefused = await excludeFromUploads(body.output, body.dir)
   await using handover = new Handover(invocation, nodeLocation, client)
   const send = async (manager: ApiClient): Promise<StudyView> =>
     await withHubNotices(manager, body.job, output.err.line, () => responseJson(manager.studies.$post({ json: body })))
-  const view = await handover.submit('study', body, send).catch(onRefused)
+  const view = await withSecretQuestion(client, invocation, () => handover.submit('study', body, send)).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(handover.client, output.err, [view], 'trial')

@@ -1,5 +1,6 @@
 /**
- * Routes under `/v1/privacy`: the default `only` setting, which limits the providers of jobs that do not set their own.
+ * Routes under `/v1/privacy`: the default `only` setting, which limits the providers of jobs that do not set their own,
+ * and the secrets that the user has allowed to upload.
  */
 import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
@@ -9,7 +10,7 @@ import { isWithin, stricterOf, ANYONE } from '../../../core/text/only.ts'
 import { ApiError } from '../../schema/errors.ts'
 import { exposureOf } from '../exposure.ts'
 import type { ApiContext } from '../context.ts'
-import { PrivacyChangeSchema, PrivacyCheckSchema } from '../../schema/people.ts'
+import { PrivacyChangeSchema, PrivacyCheckSchema, SecretsAllowSchema } from '../../schema/people.ts'
 import { accept } from '../validate.ts'
 
 export function privacyRoutes({ node, settings }: ApiContext) {
@@ -31,6 +32,9 @@ export function privacyRoutes({ node, settings }: ApiContext) {
       }
       return c.json(omitUndefined({ warning: await exposureOf(node, jobs) }))
     })
+    .post('/secrets', accept('json', SecretsAllowSchema), (c) =>
+      c.json({ allowed: node.secrets.allow(c.req.valid('json').allow) })
+    )
     .put('/', accept('json', PrivacyChangeSchema), async (c) => {
       const { only } = c.req.valid('json')
       node.people.checkRule(only)

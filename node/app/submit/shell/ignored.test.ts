@@ -11,7 +11,6 @@ import { includedOf } from '../../../files/archive/include/included.ts'
 import { placeFiles } from '../../../files/data/place.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
-import { checkLargePaths } from '../../connection/password-check.ts'
 import { describeWorkload } from '../describe.ts'
 import { describeMap } from '../map.ts'
 import { findMissing } from './find.ts'
@@ -77,7 +76,6 @@ for (const kind of ['small', 'large', 'linked'])
     const { job, files: got } = await sent(dir, 'data')
     t.deepEqual(got, ['data/a.bin', 'data/sub/.zarray', 'data/tokens.txt'])
     t.is(job.data?.length, kind === 'small' ? 0 : 1)
-    if (kind !== 'small') t.regex(String(await checkLargePaths(dir, job)), /^data\/tokens.txt has a password/)
   })
 
 test('a path in an ignored directory is sent alone, and a guessed secret only by its name', async (t) => {
@@ -89,22 +87,20 @@ test('a path in an ignored directory is sent alone, and a guessed secret only by
 
 const TOKENS = {
   aws: `AKIA${'Q7'.repeat(8)}`,
-  google: `AIza${'x'.repeat(35)}`,
-  gitLab: `glpat-${'x'.repeat(20)}`,
-  gitHubFineGrained: `github_pat_${'x'.repeat(22)}_${'y'.repeat(59)}`,
-  gitHubApp: `gho_${'x'.repeat(36)}`,
-  slack: `xoxb-1234-${'x'.repeat(24)}`
+  google: `AIza${'q'.repeat(35)}`,
+  gitLab: `glpat-${'q'.repeat(20)}`,
+  gitHubFineGrained: `github_pat_${'q'.repeat(22)}_${'y'.repeat(59)}`,
+  gitHubApp: `gho_${'q'.repeat(36)}`,
+  slack: `xoxb-1234-${'q'.repeat(24)}`
 }
 
-test('a token is not offered in a file or a variable, and --include sends it with a warning', async (t) => {
+test('a token is not offered in a file or a variable, and --include leaves it to the search for secrets', async (t) => {
   for (const [name, token] of Object.entries(TOKENS)) {
     t.is(sensitiveKindOf(token), 'secret', name)
     const dir = project(t, { '.gitignore': '*.txt\n', 'a.txt': `use ${token}\n`, 'd/b.txt': token })
     t.deepEqual(await offered(dir), [], name)
-    const { job, files } = await sent(dir, '*.txt', 'd')
+    const { files } = await sent(dir, '*.txt', 'd')
     t.deepEqual(files, ['a.txt', 'd/b.txt'], name)
-    const { warnings } = await selectEntries(dir, { maxEntries: 1000, included: includedOf(dir, job) })
-    t.regex(warnings.join(), /access token in a\.txt, d\/b\.txt;/, name)
   }
   const data = project(t, { '.gitignore': '*.txt\n', 'peptides.txt': 'AKIA AKIAGLLVAKIAGLLVAKIAGLLV AIza gho_st' })
   t.deepEqual(await offered(data), [{ include: ['peptides.txt'] }])

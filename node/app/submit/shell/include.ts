@@ -5,7 +5,7 @@ import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
-import { secrecyOf } from '../../../files/archive/include/included.ts'
+import { isWithheld } from '../../../files/archive/include/included.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -104,7 +104,7 @@ function pathsOf(word: string, dir: string): string[] {
   const matches = globSync(word, { cwd: dir }).map((path) => resolve(dir, path))
   if (matches.length === 0)
     throw new UsageError(`--include ${word}: it does not exist in ${dir}`, 'give a path relative to that directory')
-  return matches.filter((path) => secrecyOf(path, lstatSync(path).isDirectory(), true) !== 'withhold')
+  return matches.filter((path) => !isWithheld(path, lstatSync(path).isDirectory(), true))
 }
 
 function checkPlace(name: string, path: string, root: string): void {

@@ -12,7 +12,6 @@ import { readRepository } from '../repository.ts'
 import { readSubmission } from '../job/submission.ts'
 import { missingRepository } from './repository.ts'
 import { Upload } from '../../remote/upload.ts'
-import { checkForPasswords } from '../../connection/password-check.ts'
 import { listCode } from '../../../files/project/listing.ts'
 
 function scratch(t: ExecutionContext): string {
@@ -105,12 +104,10 @@ test('the repository is optional, unless there are files above or the code asks 
   t.deepEqual(await offered(root), ['the git commit', 'history?'])
 })
 
-test('the password check and the snapshot for --on cover the repository', async (t) => {
-  const root = project(t, { 'install.sh': 'pip install --index-url https://anna:Zq81xLm40p@pypi.corp.internal/simple' })
+test('the snapshot for --on covers the repository', async (t) => {
+  const root = project(t, { 'install.sh': '' })
   const source = { dir: join(root, 'src') }
   const repository = readRepository(source.dir, {})
-  const warnings = await checkForPasswords(source.dir, [], { repository, env: { XDG_CACHE_HOME: scratch(t) } })
-  t.regex(warnings.join(), /install\.sh/)
   const remote = new Upload('/host')
   await remote.add({ source, repository, command: [], env: {}, output: join(root, 'out') })
   t.deepEqual(

@@ -16,7 +16,6 @@ import { type RunFlags, readSubmission } from '../job/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
 import { notConvertible, type Tool, taskOf, toolOf } from './detect.ts'
-import { passwordsInMounts } from './mount-warnings.ts'
 import { limitMinutes, warningSignal } from './sbatch.ts'
 
 function converted(t: ExecutionContext, text: string, flags: RunFlags = {}, args: string[] = []): Conversion {
@@ -85,8 +84,7 @@ test('a mount is a writable copy that keeps its programs, and never uploads igno
 
 test('a mount may be empty, and names its passwords and how it differs from the local files', async (t) => {
   const folder = `${converted(t, 'run: x').file}.m`
-  const mounted = (target: string, file = ''): Conversion =>
-    converted(t, `run: cd ${target}\nfile_mounts: {${target}: ${folder}${file}}`)
+  const mounted = (target: string): Conversion => converted(t, `run: cd ${target}\nfile_mounts: {${target}: ${folder}}`)
   mkdirSync(folder)
   t.deepEqual(mounted('~/m').job.data, {})
   t.like(await run(mounted('~/m')), [{ exitCode: 0 }])
@@ -95,10 +93,7 @@ test('a mount may be empty, and names its passwords and how it differs from the 
   writeFileSync(join(folder, 'x.sh'), 'echo https://ann:s3cret@example.org', { mode: 0o755 })
   t.deepEqual(mounted('~/m').warnings, [])
   t.regex(mounted('/data/m').warnings.join(), /extra file \.complete, and no executable bit on x\.sh/)
-  for (const file of ['', '/x.sh'])
-    t.regex((await passwordsInMounts(mounted('~/m', file))).join(), /x\.sh has a password/)
   writeFileSync(join(folder, '.swarmignore'), '!x.sh\n*.csv')
-  t.deepEqual(await passwordsInMounts(mounted('~/m')), [])
   symlinkSync('x.sh', join(folder, 'link'))
   mkdirSync(join(folder, '.empty'))
   t.regex(mounted('~/m').warnings.join(), /^\.swarmignore excludes nothing/)

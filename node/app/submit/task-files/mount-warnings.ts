@@ -1,11 +1,8 @@
-/** Warns where a mount, which is uploaded as a dataset, differs from the local files or contains passwords. */
-import { existsSync, statSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+/** Warns where a mount, which is uploaded as a dataset, differs from the local files. */
+import { basename, join } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
-import { passwordWarnings } from '../../../files/archive/passwords.ts'
 import type { MountTree } from '../../../files/data/mount-tree.ts'
-import { scan, somePaths } from '../../../files/data/scan.ts'
-import type { Conversion } from './conversion.ts'
+import { somePaths } from '../../../files/data/scan.ts'
 
 export function copiedLinksWarnings({ outwardLinks }: MountTree, target: string): string[] {
   if (outwardLinks.length === 0) return []
@@ -28,24 +25,4 @@ export function readOnlyWarning({ programs, links, emptyFolders }: MountTree, ta
   if (links.length > 0) differences.push(`copies instead of the symlinks ${somePaths(links.map(({ path }) => path))}`)
   if (emptyFolders.length > 0) differences.push('no empty directories')
   return `${target} is a read-only dataset, so it has ${differences.join(', and ')}; to avoid that, mount it below ~ or /tmp`
-}
-
-export async function passwordsInMounts({ job }: Conversion): Promise<string[]> {
-  const warnings: string[] = []
-  for (const source of new Set(
-    Object.values(job.data ?? {})
-      .map(String)
-      .filter(existsSync)
-  )) {
-    const dir = statSync(source).isDirectory() ? source : dirname(source)
-    // Ignore scan errors here. The node reports them when it uploads.
-    const files = await scan(resolve(source)).catch(() => [])
-    const found = await passwordWarnings(
-      resolve(dir),
-      files.map(({ path, stamp }) => ({ path, sizeBytes: stamp.sizeBytes })),
-      { keepHere: (name) => `add !${name} to ${join(dir, '.swarmignore')}` }
-    )
-    warnings.push(...found.map((warning) => `in the mount ${source}, ${warning}`))
-  }
-  return warnings
 }

@@ -240,43 +240,6 @@ test('if git cannot read its settings, the default files apply, with a warning',
   t.regex(warnings, /^cannot read git's settings/m)
 })
 
-test('passwords in URLs and join tokens are found by content, and never printed', async (t) => {
-  const notes = async (files: Record<string, string>): Promise<string> => {
-    const { leftOut, uploadWarnings = [] } = await packDirectory(folder(t, files), { into: folder(t, {}) })
-    t.deepEqual(
-      leftOut.map((note) => note.split(':')[0]),
-      '.gitmodules' in files ? ['.gitmodules'] : []
-    )
-    return [...leftOut, ...uploadWarnings].join('\n')
-  }
-  const url = (password: string): string => `url = "https://anna:${password}@lab.example/simple"\n`
-  const secret = url('s3cret')
-  const files = {
-    'pyproject.toml': secret,
-    'lib/uv.lock': '# a hash\n'.repeat(300_000) + secret,
-    'environment.yml': secret.replaceAll(/./g, '$&\0'),
-    'any-name': secret,
-    '.gitmodules': secret,
-    'join.md': `swarm-token-${'s3cret'.repeat(15)}`
-  }
-  const all = await notes({ ...files, '.gitignore': '!uv.lock', '.swarmignore': '!*.toml' })
-  for (const name of Object.keys(files)) t.true(all.includes(name), name)
-  t.notRegex(all, /s3cret/)
-  t.is(await notes({ Pipfile: secret, 'uv.toml': secret, '.swarmignore': '!Pipfile\nuv.toml' }), '')
-  const placeholders = [
-    `\${TOKEN}`,
-    '$token',
-    '$(TOKEN)',
-    '{{token}}',
-    '%(pw)s',
-    '%TOKEN%',
-    '<token>',
-    '****',
-    'YOUR_TOKEN'
-  ]
-  t.is(await notes({ Makefile: `${placeholders.map(url).join('')}["http://a:80","b@c"] ssh://git@a/b` }), '')
-})
-
 const asRoot = canSwitchUser() ? test.serial : test.serial.skip
 
 asRoot("[needs root] a node under sudo runs no program that a user's repository configures", async (t) => {

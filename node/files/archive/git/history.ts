@@ -1,6 +1,5 @@
 /** The commits, trees and tag that a job gets. */
 import { hasToken } from '../../../core/text/token-formats.ts'
-import { secretIn } from '../passwords.ts'
 import type { GitReader } from './reader.ts'
 import type { GitObject, GitState } from './state.ts'
 
@@ -68,7 +67,7 @@ async function commitsSince(reader: GitReader, tag: string, commit: string): Pro
 function hasSecretMessage({ type, content }: GitObject): boolean {
   if (type === 'tree') return false
   const text = Buffer.from(content, 'base64').toString('latin1')
-  return hasToken(text) || secretIn(text, true) !== undefined
+  return hasToken(text)
 }
 
 function shallowOf(objects: readonly GitObject[]): string[] {

@@ -8,7 +8,6 @@ import { isCredential, scannedText } from '../credentials.ts'
 import { readRules } from '../ignore-files.ts'
 import type { IgnoreRules } from '../ignore-rules.ts'
 import { hadSecret } from '../include/included.ts'
-import { secretIn } from '../passwords.ts'
 import type { GitReader } from './reader.ts'
 import type { GitObject, GitState } from './state.ts'
 
@@ -95,5 +94,5 @@ function createIgnoreCheck(root: string): (path: string, isTracked: boolean) => 
 /** Stricter than for an upload: the user cannot see this content, and may have changed the file to remove a secret. */
 async function isSecret(file: string, { content }: GitObject): Promise<boolean> {
   const text = scannedText(Buffer.from(content, 'base64'))
-  return hadSecret(file, text) || secretIn(text, true) !== undefined || (await isCredential(file, async () => text))
+  return hadSecret(file, text) || (await isCredential(file, async () => text))
 }

@@ -61,7 +61,7 @@ const SETTINGS_NAME = /\.(ya?ml|toml|ini|cfg|conf|properties|sh|py)$|(config|set
 const SECRET_TEXT =
   /(?:(?:api|access|secret|private|wandb)[_-]?key|(?:api|access|auth|hf|hub|bot|github|\b)[_-]?token|secret|passw(?:or)?d)["']? {0,8}[:=] {0,8}(?:["'][\w/+][^\s"']{5,999}["']|[\w/+][\w/+=!@#%-]{5,999}\r?$)/im
 const TEXT_NAME = /\.(txt|json|md|ipynb)$|^[^.]+$/i
-/** `--include` leaves out files with these. For the other formats it only warns, because jobs rely on getting the files. */
+/** `--include` leaves out files with these. The other formats stop the submission, because jobs rely on getting the files. */
 const WITHHELD_TOKENS: TokenFormat[] = ['huggingFace', 'openAi', 'gitHubClassic', 'privateKey']
 const MAX_SECRET_BYTES = 64 << 10
 
@@ -70,21 +70,24 @@ const MAX_SECRET_BYTES = 64 << 10
  * @param readsAny whether to read any small file, and not only settings. Data may quote a password
  */
 export function looksSecret(path: string, isFolder: boolean, readsAny = false): boolean {
-  return secrecyOf(path, isFolder, readsAny) !== undefined
+  return guessSecret(path, isFolder, readsAny)
 }
 
-/** What `--include` does with a path that looks secret, in a directory or among the matches of a pattern. */
-export function secrecyOf(path: string, isFolder: boolean, readsAny = false): 'withhold' | 'warn' | undefined {
+/** Whether `--include` skips a path in a directory or among the matches of a pattern. */
+export function isWithheld(path: string, isFolder: boolean, readsAny = false): boolean {
+  return guessSecret(path, isFolder, readsAny, WITHHELD_TOKENS)
+}
+
+function guessSecret(path: string, isFolder: boolean, readsAny: boolean, formats?: TokenFormat[]): boolean {
   const name = basename(path)
-  if (isFolder) return /^\.?(secrets|credentials)$/i.test(name) ? 'withhold' : undefined
+  if (isFolder) return /^\.?(secrets|credentials)$/i.test(name)
   const isNamed = SECRET_NAME.test(name)
   const isSettings = readsAny || SETTINGS_NAME.test(name)
-  if (!isNamed && !isSettings && !TEXT_NAME.test(name)) return undefined
+  if (!isNamed && !isSettings && !TEXT_NAME.test(name)) return false
   const info = existsSync(path) ? statSync(path) : undefined
-  if (info?.isFile() !== true || info.size > MAX_SECRET_BYTES) return undefined
+  if (info?.isFile() !== true || info.size > MAX_SECRET_BYTES) return false
   const text = peekText(path)
-  if (isNamed || hasToken(text, WITHHELD_TOKENS) || (isSettings && SECRET_TEXT.test(text))) return 'withhold'
-  return hasToken(text) ? 'warn' : undefined
+  return isNamed || hasToken(text, formats) || (isSettings && SECRET_TEXT.test(text))
 }
 
 /** The same guess, for an old version of any file. A line that the file still has is uploaded anyway. */

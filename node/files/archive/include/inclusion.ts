@@ -3,12 +3,10 @@ import { type Dirent, lstatSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../byte-names.ts'
-import { type Included, isGenerated, secrecyOf } from './included.ts'
+import { type Included, isGenerated, isWithheld } from './included.ts'
 
 const MAX_SOURCE_BYTES = 1 << 20
 const MAX_EXECUTABLE_BYTES = 64 << 20
-/** Searching all files of a large dataset for tokens would delay every submission. */
-const MAX_SEARCHED_FILES = 2000
 
 /** Its methods take paths relative to the packed directory. */
 export class Inclusion {
@@ -19,8 +17,6 @@ export class Inclusion {
   readonly #parents = new Set<string>()
   readonly #generated: string[] = []
   readonly #secrets: string[] = []
-  readonly #withTokens = new Set<string>()
-  #searchedFiles = 0
   /** Some file systems mark all files as executable. */
   #executableRoomBytes = MAX_EXECUTABLE_BYTES
 
@@ -39,20 +35,16 @@ export class Inclusion {
 
   /** Whether to pack an entry that git ignores. */
   takes(path: string, isFolder: boolean): boolean {
-    if (this.#named.has(path)) {
-      if (!isFolder) this.#search(path)
-      return true
-    }
+    if (this.#named.has(path)) return true
     if (!this.covers(path)) return isFolder && this.#parents.has(path)
     const file = join(this.#dir, path)
     if (isGenerated(file, isFolder)) {
       this.#generated.push(path)
       return false
     }
-    const secrecy = secrecyOf(file, isFolder)
-    if (secrecy === 'withhold') this.#secrets.push(path)
-    if (secrecy === 'warn') this.#withTokens.add(path)
-    return secrecy !== 'withhold'
+    if (!isWithheld(file, isFolder)) return true
+    this.#secrets.push(path)
+    return false
   }
 
   /** Whether a dataset carries the entry instead. */
@@ -60,7 +52,6 @@ export class Inclusion {
     if (this.#isLarge(path) !== true || entry.isDirectory()) return false
     if (entry.isSymbolicLink() && this.#excepted.has(path)) return false
     const info = lstatSync(pathIn(this.#dir, path), { throwIfNoEntry: false })
-    if (this.#searchedFiles++ < MAX_SEARCHED_FILES) this.#search(path)
     if (info?.isFile() !== true) return true
     if (!isIgnored && info.size <= MAX_SOURCE_BYTES) return false
     if ((info.mode & 0o100) === 0 || info.size > this.#executableRoomBytes) return true
@@ -75,16 +66,6 @@ export class Inclusion {
       ...note(this.#secrets, 'may contain secrets; to send one, name it with --include'),
       ...note(this.#generated, '--include skips caches, virtualenvs and results; to send one, use --data')
     ]
-  }
-
-  warnings(): string[] {
-    if (this.#withTokens.size === 0) return []
-    const names = someNames([...this.#withTokens].map(shownName), 10)
-    return [`--include sends what looks like an access token in ${names}; to keep a file here, list it in .swarmignore`]
-  }
-
-  #search(path: string): void {
-    if (secrecyOf(join(this.#dir, path), false, this.#named.has(path)) === 'warn') this.#withTokens.add(path)
   }
 
   #isLarge(path: string): boolean | undefined {

@@ -7,13 +7,17 @@ import { shownName } from '../byte-names.ts'
 
 /** Logs and notebook outputs are full of paths that no program follows. */
 const CODE_OR_SETTINGS = /\.(py|sh|slurm|sbatch|r|jl|ya?ml|json|toml|cfg|ini|conf|gin)$/i
-const HIDDEN_FOLDER = /(^|\/)\.[^/]*\//
+const FOLDER_OF_TOOLS = /(^|\/)(\.[^/]*|node_modules|site-packages)\//
+/** Larger files are data. */
+const MAX_BYTES = 64 << 10
 const MAX_NAMES = 3
 
-/** @param text the content of the file `path` in `dir`, read as Latin-1 */
-export function hasLocalPath(dir: string, path: string, text: string): boolean {
-  if (dir === '/work' || !CODE_OR_SETTINGS.test(path) || HIDDEN_FOLDER.test(path)) return false
-  const parts = text.split(Buffer.from(dir).toString('latin1'))
+/** @param content that of the file `path` in `dir` */
+export function hasLocalPath(dir: string, path: string, content: Buffer): boolean {
+  if (dir === '/work' || content.length > MAX_BYTES || !CODE_OR_SETTINGS.test(path) || FOLDER_OF_TOOLS.test(path))
+    return false
+  if (!content.includes(dir)) return false
+  const parts = content.toString().split(dir)
   return parts.slice(1).some((after, at) => !/[\w.~})-]/.test((parts[at] ?? '').slice(-1)) && !/^[\w.-]/.test(after))
 }
 

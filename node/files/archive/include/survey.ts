@@ -9,7 +9,7 @@ import type { IgnoreRules } from '../ignore-rules.ts'
 import { targetProblem } from '../names.ts'
 import { isNodeFolder, KEY_FILE } from '../node-folder.ts'
 import { containsHome } from '../upload-root.ts'
-import { isGenerated, secrecyOf } from './included.ts'
+import { isGenerated, isWithheld } from './included.ts'
 
 export interface SurveyOptions {
   /** The root of the upload. */
@@ -75,8 +75,7 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
     const hasKeys = isFolder
       ? isCredentialPath(`${path}/`) || (existsSync(join(path, KEY_FILE)) && (await isNodeFolder(path)))
       : await isCredentialFile(path)
-    const isWithheld = hasKeys || (path !== top && secrecyOf(path, isFolder) === 'withhold')
-    return isWithheld ? 'it may contain secrets' : undefined
+    return hasKeys || (path !== top && isWithheld(path, isFolder)) ? 'it may contain secrets' : undefined
   }
   const linkProblem = async (real: string, isFolder: boolean, above: string[]): Promise<string | undefined> => {
     if (containsHome(real, env)) return 'it is a symlink to a home directory'

@@ -24,19 +24,6 @@ test('a comment in Latin-1 stops no build', async (t) => {
   t.deepEqual((await readContext(folder)).entries, [{ path: '.dockerignore', type: 'file' }])
 })
 
-test('a password in the context gives a warning, whose advice ends it', async (t) => {
-  for (const [file, line] of [
-    ['.dockerignore', 'Makefile'],
-    ['.swarmignore', '!Makefile']
-  ] as const) {
-    const folder = folderWith(t, 'Dockerfile')
-    writeFileSync(join(folder, 'Makefile'), 'URL = https://ann:s3cret@example.org')
-    t.regex((await imageWarnings(folder)).join(), new RegExp(`Makefile has a password.* ${line} to ${file}`))
-    writeFileSync(join(folder, file), line)
-    t.deepEqual(await imageWarnings(folder), [])
-  }
-})
-
 test('a file that only .swarmignore excludes gives a warning if the image copies it', async (t) => {
   const folder = folderWith(t, 'private.csv')
   writeFileSync(join(folder, '.swarmignore'), '*.csv')

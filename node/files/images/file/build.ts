@@ -8,7 +8,6 @@ import { delimiter, isAbsolute, join } from 'node:path'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import { imageArchitecture } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
-import { passwordWarnings } from '../../archive/passwords.ts'
 import { copyContext, DOCKERFILES, hasBindMount, readContext, swarmignoreWarnings } from './build-context.ts'
 import { archiveLocator, hashImage } from './image-file.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
@@ -49,17 +48,10 @@ export async function leftOutOfImage(path: string): Promise<string[]> {
   return (await hasContext(path)) ? (await readContext(path)).leftOut : []
 }
 
-/** Warns about passwords and `.swarmignore`d files that a build may copy into this image. */
+/** Warns about `.swarmignore`d files that a build may copy into this image. */
 export async function imageWarnings(image: string): Promise<string[]> {
   if (!isAbsolute(image) || !(await hasContext(image))) return []
-  const context = await readContext(image)
-  const files = []
-  for (const { path, type } of context.entries)
-    if (type === 'file')
-      files.push({ path, sizeBytes: (await stat(join(image, path)).catch(() => undefined))?.size ?? 0 })
-  const keepHere = (name: string): string =>
-    `add ${name} to .dockerignore to keep the file out of the image, or !${name} to .swarmignore`
-  const warnings = [...(await passwordWarnings(image, files, { keepHere })), ...swarmignoreWarnings(image, context)]
+  const warnings = swarmignoreWarnings(image, await readContext(image))
   return warnings.map((warning) => `in the image's build context, ${warning}`)
 }
 

@@ -216,7 +216,7 @@ test('a password is found in a file that was checked before, also with the same 
     fs.utimesSync(join(dir, 'pip.conf.sh'), 1e9, 1e9)
   }
   write('anna-k3jd82hs')
-  t.is((await pack()).uploadWarnings, undefined)
+  t.is((await pack()).secrets, undefined)
   write('anna:k3jd82hs')
-  for (let round = 0; round < 2; round++) t.regex((await pack()).uploadWarnings?.[0] ?? '', /has a password in a URL/)
+  for (let round = 0; round < 2; round++) t.like((await pack()).secrets, [{ formats: ['urlPassword'] }])
 })

@@ -14,6 +14,7 @@ import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
 import { parseRule, restrictionField, rulesOfDatasets } from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
+import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Lineage } from './lineage.ts'
 import { withoutDigest } from '../../../files/data/errors.ts'
@@ -23,6 +24,7 @@ export interface DatasetGuardOptions {
   parts: Pick<NodeParts, 'config' | 'library' | 'files' | 'people' | 'interpreter'>
   node: Pick<SwarmNode, 'jobs' | 'job' | 'stop' | 'findNamed'>
   lineage: Lineage
+  secrets: Pick<SecretRules, 'admit'>
   rulesOf: (job: Pick<JobSubmission, 'only' | 'withinSetting' | 'datasets' | 'origin'>) => AudienceRule[]
 }
 
@@ -113,6 +115,12 @@ export class DatasetGuard implements DatasetRules {
         PeopleErrorCode.badRule,
         `the dataset ${violated.name} (only ${violated.only}) restricts ${violated.via}, but ${job} allows other providers, so it was not sent: start the job or service with --only ${violated.only}`
       )
+    const { parts, secrets } = this.#options
+    await secrets.admit(
+      paths,
+      parts.interpreter.state.requester.jobs[job]?.spec.only,
+      parts.files.get(job)?.origin?.dirs
+    )
     await this.#addDatasetsToJob(job, datasets, paths)
     return names
   }

@@ -32,12 +32,12 @@ export async function withSnapshot<T>(
     // Pack the code first: hashing a dataset or building an image can take minutes, and the user may keep editing
     // meanwhile.
     const submission = await withRequirementsText(requested)
-    const { file, blob: _, count, ...notes } = await packSource(submission, tempDir, options)
+    const { file, blob: _, count, secrets, ...notes } = await packSource(submission, tempDir, options)
     const { packages } = submission
+    const pinned = await pinJob(node, submission, options.copiesDir, isWrittenLater)
     const snapshot = {
-      ...(await pinJob(node, submission, options.copiesDir, isWrittenLater)),
+      ...(await options.secrets.check({ ...pinned, origin: await originOf(submission, []) }, secrets)),
       source: { archive: file },
-      origin: await originOf(submission, []),
       // Lines in the package list name the packages that the requester fetched for upload. The archive already contains
       // those, so drop the lines.
       packages: packages && { ...packages, text: takeSendLines(packages.text).text }

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { isAbsolute, join } from 'node:path'
+import { isAbsolute } from 'node:path'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { omitUndefined } from '../../../core/given.ts'
@@ -15,6 +15,7 @@ import { realPathOf, skipUnreachable } from '../../../files/data/disk-files.ts'
 import type { NamedData } from '../../../files/data/library.ts'
 import { Recognizer } from '../../../files/data/recognizer.ts'
 import { ResultPlaces } from '../../../files/data/result-places.ts'
+import { filesOfImage } from '../../../files/images/own-images.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { withDatasets } from '../../audit/entry.ts'
@@ -227,12 +228,4 @@ async function pathsOf({ origin = {}, data = [], image }: SentInputs): Promise<s
     ...(listed ? (JSON.parse(listed) as string[]) : []),
     ...(image !== undefined && isAbsolute(image.root) ? await filesOfImage(image.root) : [])
   ]
-}
-
-/** The whole build context counts, since only the builder knows what ends up in the image. */
-async function filesOfImage(path: string): Promise<string[]> {
-  const { needsImageBuild } = await import('../../../files/images/file/build.ts')
-  if (!(await needsImageBuild(path))) return [path]
-  const { readContext } = await import('../../../files/images/file/build-context.ts')
-  return (await readContext(path)).entries.flatMap((entry) => (entry.type === 'file' ? join(path, entry.path) : []))
 }

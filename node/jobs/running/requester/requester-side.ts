@@ -33,6 +33,7 @@ import { reportPastFailures } from './past-failures.ts'
 import { jobResult } from './results/results.ts'
 import { trackStoredResult } from './results/stored-result.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
+import { SecretGuard } from '../../secrets/guard.ts'
 import { Submitter } from './submitter.ts'
 import { jobView, jobViews } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
@@ -64,6 +65,7 @@ const NOT_EXTENDED = {
 /** Implements the job methods of `SwarmNode`. `RunningNode` adds the rest. */
 export class RequesterSide {
   readonly data: DataNode
+  readonly secrets: SecretGuard
   readonly datasetRules: DatasetRules
   readonly costs: WorkloadCosts
   protected readonly parts: NodeParts
@@ -81,7 +83,14 @@ export class RequesterSide {
       () => parts.clock.wallMs()
     )
     this.#lineage = new Lineage(parts)
-    this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
+    this.secrets = new SecretGuard({ parts, rulesOf: this.#rulesOf })
+    this.datasetRules = new DatasetGuard({
+      parts,
+      node: this,
+      lineage: this.#lineage,
+      secrets: this.secrets,
+      rulesOf: this.#rulesOf
+    })
     this.#pastRuns = new PastRuns(parts.history)
     this.#ports = new JobPorts({
       untilRunning: async (job, signal) => await this.wait(job, { until: 'running', signal }),
@@ -101,6 +110,7 @@ export class RequesterSide {
       node: this,
       earlier: this.#earlierJobs,
       lineage: this.#lineage,
+      secrets: this.secrets,
       rulesOf: this.#rulesOf,
       needsArm: this.#needsArm,
       beforeOffer: async (spec) => await this.#reportProviderHistory(spec)

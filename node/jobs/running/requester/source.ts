@@ -10,6 +10,7 @@ import { omitUndefined } from '../../../core/given.ts'
 import type { PackedArchive, PackOptions } from '../../../files/archive/pack.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
 import { imageFiles } from '../../../files/images/own-images.ts'
+import { searchArchive } from '../../../files/secrets/find.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
@@ -21,7 +22,7 @@ export interface SourceOptions extends Pick<NodeParts, 'library' | 'uploader'> {
   config: Pick<Config, 'maxArchiveMib'>
 }
 
-export interface SourceArchive extends Pick<PackedArchive, 'parts' | 'groupList'> {
+export interface SourceArchive extends Pick<PackedArchive, 'parts' | 'groupList' | 'secrets'> {
   /** The archive's path. The file is not written if `parts` (a base and a patch) is set. */
   file: string
   blob: Blob
@@ -55,7 +56,7 @@ export async function packSource(
 }
 
 async function packFiles(
-  { source, output, image, repository, include, inPlace, data = [] }: JobSubmission,
+  { source, origin, output, image, repository, include, inPlace, data = [] }: JobSubmission,
   library: SourceOptions['library'],
   options: PackOptions & { maxBytes: number }
 ): Promise<SourceArchive> {
@@ -81,7 +82,9 @@ async function packFiles(
   const file = join(options.into, 'archive')
   await copyFile(source.archive, file)
   const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
-  return { file, blob, count: positions.size, leftOut: [] }
+  // The node has searched the archives that it has packed.
+  const secrets = origin === undefined ? await searchArchive(source.archive) : []
+  return { file, blob, count: positions.size, leftOut: [], secrets }
 }
 
 async function checkSource(path: string, kind: 'directory' | 'file'): Promise<void> {

@@ -10,6 +10,10 @@ import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
+import type { Finding } from '../../../files/archive/secret-search.ts'
+import type { JobOrigin } from '../../../files/data/dataset-use.ts'
+import type { JobData } from '../../../files/data/own-sets.ts'
+import { SecretError } from '../../../files/secrets/judge.ts'
 import { assemble } from '../../../files/archive/patch/patch-file.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
@@ -28,6 +32,7 @@ import { Feature, isDevSession, withDev, withFeature, withSlurm } from '../../..
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import { restrictionField } from '../../people/audience-rules.ts'
+import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
 import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
@@ -67,6 +72,7 @@ export interface SubmitOptions
   /** Generated if omitted. */
   id?: Pick<PackedJob, 'job' | 'trace'>
   lineage: Lineage
+  secrets: SecretRules
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   /** The node's private key, used as the HMAC key for digests of the job's inputs. */
   secret?: Uint8Array
@@ -147,19 +153,22 @@ async function packAndStore(
       signal,
       submission.dryRun ? undefined : job
     )
-    const { file, blob, count, parts, groupList: list, uploadWarnings = [], ...notes } = await packing
+    const { file, blob, count, parts, groupList: list, secrets, uploadWarnings = [], ...notes } = await packing
     const systemImage = systemImageOf(image, packages)
     // Records which named datasets the submission is checked against, and when each was added.
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
-    const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
+    const sources = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
     const usedDatasets = await lineage.datasetsOf(
-      { origin, data, image: systemImage, datasets: submission.datasets },
+      { origin: sources, data, image: systemImage, datasets: submission.datasets },
       async () => {
         if (parts !== undefined) await assemble({ base: parts.base.file, patch: parts.patch.file }, blob, file)
         return file
       }
     )
     const datasets = usedDatasets.length === 0 ? undefined : usedDatasets
+    const outgoing = { ...submission, datasets, origin: sources }
+    const { origin, refusal } = await checkSecrets(outgoing, submission.origin !== undefined, data, secrets, options)
+    if (refusal !== undefined) uploadWarnings.push(refusal)
     const only = rulesOf({ only: submission.only, withinSetting: submission.withinSetting, datasets, origin })
     // This warning waits until the job has a provider that does not give it the path.
     const found = findLocalPathWarning(submission.localPaths?.project ?? '', uploadWarnings)
@@ -236,6 +245,30 @@ async function packAndStore(
     cancelPacking.abort()
     await packingSettled
     await rm(tempDir, { recursive: true, force: true })
+  }
+}
+
+/**
+ * A dry run sends nothing, so it gets the refusal as a warning.
+ * @param hasOrigin whether the node has made the submission. It checked an archive of its own when it packed it
+ */
+async function checkSecrets<Origin extends JobOrigin>(
+  job: JobSubmission & { origin: Origin },
+  hasOrigin: boolean,
+  hashed: readonly JobData[],
+  packed: Finding[] | undefined,
+  { secrets }: SubmitOptions
+): Promise<{ origin: Origin; refusal?: string }> {
+  if (hasOrigin && 'archive' in job.source) return job
+  const data = job.data?.map((set) => ({
+    ...set,
+    listing: hashed.find(({ name }) => name === set.name)?.manifest.sha256
+  }))
+  try {
+    return await secrets.check({ ...job, data }, packed)
+  } catch (error) {
+    if (job.dryRun !== true || !(error instanceof SecretError)) throw error
+    return { origin: job.origin, refusal: `${error.problem}, so the job would be refused; ${error.hint}` }
   }
 }
 

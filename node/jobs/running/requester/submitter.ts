@@ -17,7 +17,7 @@ import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.
 import { type EarlierJobs, omittedResultWarnings } from './earlier-jobs.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
-export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'rulesOf' | 'needsArm'> {
+export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'secrets' | 'rulesOf' | 'needsArm'> {
   parts: NodeParts
   node: Pick<SwarmNode, 'stop'> & PinningNode
   /** Resolves the jobs that a submission depends on. */
@@ -144,12 +144,20 @@ export class Submitter {
   }
 
   #submitOptions(): SubmitOptions {
-    const { lineage, rulesOf, needsArm } = this.#options
+    const { lineage, secrets, rulesOf, needsArm } = this.#options
     const { interpreter, config, identity } = this.#parts
     const { maxArchiveBytes } = interpreter.state.provider.live.settings ?? {}
     // `swarm provider set` may have changed this setting since startup.
     const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
-    return { ...this.#parts, secret: identity.privateKey.raw, config: { maxArchiveMib }, lineage, rulesOf, needsArm }
+    return {
+      ...this.#parts,
+      secret: identity.privateKey.raw,
+      config: { maxArchiveMib },
+      lineage,
+      secrets,
+      rulesOf,
+      needsArm
+    }
   }
 
   /**

@@ -1,0 +1,138 @@
+/** Searches a file's bytes for the secrets of `token-formats.ts`, while something else reads them anyway. */
+import { hash } from 'node:crypto'
+import { join } from 'node:path'
+import { ANY_FORMAT, MARKERS, MIN_WORD_LENGTH, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
+import { isKeyContent } from './node-folder.ts'
+import type { Repository } from './upload-root.ts'
+
+/** What a file contains. It never has the secrets themselves. */
+export interface Secrets {
+  formats: TokenFormat[]
+  /** The SHA-256 of all of them. */
+  digest: string
+}
+
+export interface Finding extends Secrets {
+  /** An absolute path. */
+  file: string
+}
+
+/** Changes with the table, so that stored results of a search expire. */
+export const SEARCH_VERSION: string = hash('sha256', ANY_FORMAT.source).slice(0, 8)
+
+/** A secret that lies across two chunks is found if it is shorter. */
+const OVERLAP_BYTES = 8192
+const SAMPLE_BYTES = 512
+/** Random bytes have 9% of these, and text next to none. */
+const MAX_CONTROL_SHARE = 0.03
+/** `wandb.login(key="` precedes its key, and a dot joins the words of a JSON Web Token. */
+const BYTES_BEFORE_WORD = 40
+const BYTES_AFTER_WORD = 24
+const BYTES_AFTER_MARKER = 320
+/** Bounds the memory for a file that is full of them. */
+const MAX_TOKENS = 10_000
+
+const tableOf = (pattern: RegExp): Uint8Array =>
+  Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))))
+const IS_WORD_BYTE = tableOf(/[\w-]/)
+/** Without those of terminal output, such as backspace and escape. */
+const IS_CONTROL_BYTE = tableOf(/[\u0001-\u0006\u000e-\u001a\u001c-\u001f]/)
+const MARKER_BYTES = MARKERS.map((marker) => Buffer.from(marker))
+
+/** The search of one file. */
+export class SecretSearch {
+  /** Once set, the rest of the file is not searched. */
+  isBinary = false
+  readonly #tokens = new Map<string, TokenFormat>()
+  #hasByteOrderMark = false
+  #tail: Buffer | undefined
+
+  /** Takes the file's chunks in order, and keeps no reference to them. */
+  add(bytes: Uint8Array): void {
+    const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    if (this.#tail === undefined && isKeyContent(chunk)) return this.#search(chunk.toString('base64'))
+    this.#hasByteOrderMark ||= this.#tail === undefined && ['fffe', 'feff'].includes(chunk.toString('hex', 0, 2))
+    this.isBinary ||= !this.#hasByteOrderMark && looksBinary(chunk)
+    if (this.isBinary) return
+    const text = this.#tail === undefined ? chunk : Buffer.concat([this.#tail, chunk])
+    this.#search(excerptOf(text.includes(0) ? withoutNul(text) : text))
+    this.#tail = Buffer.from(text.subarray(-OVERLAP_BYTES))
+  }
+
+  get secrets(): Secrets | undefined {
+    if (this.#tokens.size === 0) return undefined
+    const digest = hash('sha256', [...this.#tokens.keys()].toSorted().join('\n'))
+    return { formats: [...new Set(this.#tokens.values())], digest }
+  }
+
+  #search(text: string): void {
+    for (const token of tokensIn(text)) if (this.#tokens.size < MAX_TOKENS) this.#tokens.set(token.text, token.format)
+  }
+}
+
+export function secretsIn(content: Uint8Array): Secrets | undefined {
+  const search = new SecretSearch()
+  search.add(content)
+  return search.secrets
+}
+
+/** A job gets its commit even if the message has a secret, unlike earlier ones. The finding has git's name for it. */
+export function secretsOfCommit(root: string, repository: Repository | undefined): Finding[] {
+  const secrets = repository?.head && secretsIn(Buffer.from(repository.head.object, 'base64'))
+  return secrets === undefined ? [] : [{ ...secrets, file: join(root, '.git', 'COMMIT_EDITMSG') }]
+}
+
+/** Not even UTF-32 has four zeros in a row. */
+function looksBinary(chunk: Buffer): boolean {
+  const length = Math.min(chunk.length, SAMPLE_BYTES)
+  let controls = 0
+  let zeros = 0
+  for (let at = 0; at < length && zeros < 4; at++) {
+    controls += IS_CONTROL_BYTE[chunk[at]!]!
+    zeros = chunk[at] === 0 ? zeros + 1 : 0
+  }
+  return zeros === 4 || controls > length * MAX_CONTROL_SHARE
+}
+
+/** Reveals the ASCII in UTF-16, also where PowerShell's `>>` has appended it to UTF-8. */
+function withoutNul(text: Buffer): Buffer {
+  const kept = Buffer.allocUnsafe(text.length)
+  let length = 0
+  for (let at = 0; at < text.length; at++) if (text[at] !== 0) kept[length++] = text[at]!
+  return kept.subarray(0, length)
+}
+
+/** The lines that could have a secret. Finding them is several times as fast as a regular expression over all text. */
+function excerptOf(text: Buffer): string {
+  const ranges = longWords(text)
+  for (const marker of MARKER_BYTES)
+    for (let at = text.indexOf(marker); at !== -1; at = text.indexOf(marker, at + 1))
+      ranges.push([at - 1, at + BYTES_AFTER_MARKER])
+  const merged: Range[] = []
+  for (const range of ranges.sort((a, b) => a[0] - b[0])) {
+    const last = merged.at(-1)
+    if (last !== undefined && range[0] <= last[1]) last[1] = Math.max(last[1], range[1])
+    else merged.push(range)
+  }
+  return merged.map(([start, end]) => text.toString('latin1', start, end)).join('\n')
+}
+
+type Range = [start: number, end: number]
+
+/** Reads backwards from where a long word would end. In most text, that skips four bytes of five. */
+function longWords(text: Buffer): Range[] {
+  const ranges: Range[] = []
+  for (let start = 0; start + MIN_WORD_LENGTH <= text.length; ) {
+    let end = start + MIN_WORD_LENGTH
+    let at = end - 1
+    while (at >= start && IS_WORD_BYTE[text[at]!] === 1) at--
+    if (at >= start) {
+      start = at + 1
+      continue
+    }
+    while (end < text.length && IS_WORD_BYTE[text[end]!] === 1) end++
+    ranges.push([start - BYTES_BEFORE_WORD, end + BYTES_AFTER_WORD])
+    start = end + 1
+  }
+  return ranges
+}
