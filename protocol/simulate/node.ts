@@ -369,6 +369,8 @@ export class SimNode implements Endpoint {
 
   #send(peers: PeerId[], original: Message, ttlMs: number, via: Packet['via']): void {
     const body = this.#options.cheats === true ? asOneGpu(original) : original
+    if (body.type === 'commit' && body.members.length > 1 && body.relayCommit?.body.command.join() !== '-')
+      throw new Error(`${this.self} sends a Commit without a redacted copy for relays`)
     const issuedAt = this.#clock.wallMs
     const message = { from: this.self, issuedAt, expiresAt: issuedAt + ttlMs, body }
     if (this.#options.freeze) deepFreeze(message)

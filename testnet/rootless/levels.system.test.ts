@@ -19,10 +19,11 @@ test(`a container offers only after consent, only to friends, and only what it h
   t.regex(await pod.ok('doctor'), /the full sandbox needs.*can host jobs: yes/s)
 
   await laptop.start('--no-offer', '--bootstrap', `${pod.place.env['SWARM_LISTEN']}/p2p/${before.peer}`)
-  t.regex((await laptop.swarm('providers')).stderr, /pod: process sandbox, without .*images, --apt, volumes/)
+  t.like(await laptop.json('providers'), { seen: 0 })
   t.regex((await laptop.swarm(...RUN, '--', 'true')).stderr, /1 × not allowed/)
 
   await pod.invite(laptop)
+  t.regex((await laptop.swarm('providers')).stderr, /pod: process sandbox, without .*images, --apt, volumes/)
   const ran = await laptop.swarm(...RUN, '--egress', 'internet', '--', 'echo', 'hello')
   t.like(ran, { code: 0, stdout: '[pod] hello\n' }, ran.stderr)
   t.regex(ran.stderr, /pod: process sandbox, without network isolation/)

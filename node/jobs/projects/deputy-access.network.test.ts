@@ -1,4 +1,5 @@
 import test from 'ava'
+import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
 import { until } from '../../network/p2p/_net.ts'
 import { DAY_MS } from '../members/_lab.ts'
 import type { SwarmNode } from '../node.ts'
@@ -35,6 +36,10 @@ for (const [who, kind, steps, expected, name] of ACCESS)
     const deputy = await scene.startDeputy()
     await scene.stop('olga')
     t.is(await scene.run(deputy, { only: anna.peer }), expected)
+    const isListed = async () =>
+      (await deputy.providers(NO_REQUIREMENTS)).providers.some(({ peer }) => peer === anna.peer)
+    if (!anna.provider.view().settings.allow.includes('*'))
+      await until(async () => (await isListed()) === (expected === 'succeeded'), 'the advert follows the access')
     if (name === undefined) return
     await until(() => anna.people.parties.of(deputy.peer).name.match(name) !== null, 'her name is known')
     const { parties } = anna.people

@@ -75,8 +75,8 @@ export async function connect(
       managed.attach(node)
     },
     contacts: () => {
-      const { mine, friends, banned } = link.stateOf().requester.contacts
-      return [...mine, ...Object.keys(friends)].filter((peer) => !banned.includes(peer))
+      const { mine, friends, friendsProviders, banned } = link.stateOf().requester.contacts
+      return [...mine, ...Object.keys({ ...friends, ...friendsProviders })].filter((peer) => !banned.includes(peer))
     },
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
