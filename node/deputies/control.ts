@@ -16,6 +16,8 @@ export const ControlPath = {
   report: '/report',
   /** Stops all work. Responds once the providers have ended it. */
   cancel: '/cancel',
+  /** Deletes all logins. */
+  logout: '/logout',
   /** Carries the protocol of `--on`. */
   session: '/session',
   /**

@@ -23,6 +23,8 @@ export const RequestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('sync'), mandate: MandateSchema }),
   /** Like `sync`, but starts the deputy. The host responds once the deputy has the mandate. */
   z.object({ type: z.literal('session'), mandate: MandateSchema }),
+  /** Starts the deputy, and has it delete all logins. */
+  z.object({ type: z.literal('logout') }),
   /** Cancels the deputy's work, and deletes it. */
   z.object({ type: z.literal('remove') })
 ])

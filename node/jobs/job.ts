@@ -364,3 +364,10 @@ export interface ReceiptVerdict {
 
 /** The fields that decide which providers may run a job. */
 export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'data' | 'datasets' | 'origin'>>
+
+/** The fields of a job that refer to servers. */
+export interface JobSources {
+  data?: ReadonlyArray<{ path?: string | undefined; hub?: string | undefined }> | undefined
+  image?: string | undefined
+  uploadTo?: { url: string } | undefined
+}

@@ -41,6 +41,7 @@ import type {
   JobQuery,
   JobResult,
   JobEventHistory,
+  JobSources,
   JobSubmission,
   JobView,
   LogChunk,
@@ -211,6 +212,8 @@ export interface SwarmNode {
   ): Promise<PriceRange[]>
   /** Active and recently ended jobs. `listJobs` also covers older ones. */
   jobs(): JobView[]
+  /** What the jobs still read from servers, or write to them. */
+  sourcesInUse(): Promise<JobSources[]>
   /** One of `jobs()`. Throws ERR_JOB_UNKNOWN. */
   job(job: JobId): JobView
   /** Looks up a job, including in the history. Rejects with ERR_JOB_UNKNOWN. */

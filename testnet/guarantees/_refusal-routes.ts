@@ -75,6 +75,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'POST /v1/provider/pause': [{ body: { now: true, forMs: 1 }, error: /forMs/ }],
   'POST /v1/provider/reclaim': [{ body: { job: ENDED_JOB }, error: /nobody was stopped/ }],
   'PUT /v1/deputy': [{ body: { host: 'other' }, error: /is called other/ }],
+  'PUT /v1/deputy/logins': [{ body: { hub: true }, error: /no deputy/ }],
   'DELETE /v1/deputy': [{ error: /no deputy/ }],
   'DELETE /v1/provider/deputies/:who': [{ param: 'anna', error: /has no deputy here/ }],
   'POST /v1/provider/end': [{ body: { job: ENDED_JOB }, error: /is running here/ }],

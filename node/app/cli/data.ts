@@ -10,6 +10,7 @@ import { bytes, count } from '../format/units.ts'
 import { printJson, warn } from '../terminal/output.ts'
 import { findDeputy } from './places/find-deputy.ts'
 import { UsageError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
 import { giveBucketLogin } from '../connection/bucket-login.ts'
@@ -63,9 +64,22 @@ export async function logInToBuckets(invocation: Invocation<unknown>): Promise<v
   output.err.line(`the node now uses this shell's AWS settings for ${urls.map(plain).join(', ')}`)
 }
 
-export const logOutOfBuckets = requestCommand((client) => client.data.buckets.login.$delete()).telling((_, { err }) =>
-  err.line('the node has deleted the keys of all buckets')
-)
+/** Fails while a host may still have logins, as `swarm data forget` does for datasets. */
+export async function logOutOfBuckets(invocation: Invocation<unknown>): Promise<number> {
+  const { flags, env, output } = invocation
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const answer = await responseJson(client.data.buckets.login.$delete())
+  const { deputyHosts = [] } = answer
+  if (output.json) printJson(output, answer)
+  else output.err.line('the node has deleted the keys of all buckets')
+  for (const { name, isConfirmed } of deputyHosts) {
+    const host = plain(name)
+    if (!isConfirmed)
+      warn(output.err, `${host} has not confirmed, and may still have your logins; your node keeps asking`)
+    else if (!output.json) output.err.line(`your deputy on ${host} has deleted all logins`)
+  }
+  return deputyHosts.every(({ isConfirmed }) => isConfirmed) ? ExitCode.ok : ExitCode.badResult
+}
 
 export const listData = requestCommand((client) => client.data.$get()).telling(({ sets, cache }, { out, err }) => {
   if (sets.length === 0) err.line('no datasets yet; add one: swarm data add corpus ./corpus')

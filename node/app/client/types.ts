@@ -4438,6 +4438,14 @@ export interface Operations {
             why?: string | undefined
             /** when the host last responded */
             seenAt: number
+            /** whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them */
+            logins?:
+              | {
+                  bucket?: boolean | undefined
+                  hub?: boolean | undefined
+                  registry?: boolean | undefined
+                }
+              | undefined
             terms?:
               | {
                   /** the memory that a deputy may use */
@@ -4522,6 +4530,14 @@ export interface Operations {
             why?: string | undefined
             /** when the host last responded */
             seenAt: number
+            /** whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them */
+            logins?:
+              | {
+                  bucket?: boolean | undefined
+                  hub?: boolean | undefined
+                  registry?: boolean | undefined
+                }
+              | undefined
             terms?:
               | {
                   /** the memory that a deputy may use */
@@ -4595,6 +4611,99 @@ export interface Operations {
       isDeleted: boolean
     }
   }
+  /** Say which kinds of login the deputy's host may get */
+  'PUT /v1/deputy/logins': {
+    body: {
+      bucket?: boolean | undefined
+      hub?: boolean | undefined
+      registry?: boolean | undefined
+    }
+    answer: {
+      /** absent if the user has none */
+      deputy?:
+        | {
+            host: {
+              peer: string
+              name: string
+            }
+            /** when the user chose this host */
+            since: number
+            /** `silent` and `refused` describe the host; the report is then that of `seenAt` */
+            state: 'running' | 'idle' | 'silent' | 'refused'
+            /** what the host said, or why it cannot be reached */
+            why?: string | undefined
+            /** when the host last responded */
+            seenAt: number
+            /** whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them */
+            logins?:
+              | {
+                  bucket?: boolean | undefined
+                  hub?: boolean | undefined
+                  registry?: boolean | undefined
+                }
+              | undefined
+            terms?:
+              | {
+                  /** the memory that a deputy may use */
+                  memoryMib: number
+                  /** the disk space for its uploads, results and backups */
+                  quotaBytes: number
+                  /** the host's setting `dataHosts`, as it applies to this user */
+                  dataHosts?: Array<string> | undefined
+                }
+              | undefined
+            usedBytes?: number | undefined
+            report?:
+              | {
+                  /** when the deputy wrote it, by the host's clock */
+                  at: number
+                  /** the deputy's peer ID */
+                  peer: string
+                  /** whether work waits or runs */
+                  isBusy: boolean
+                  /** the work that waits or runs */
+                  unfinished?:
+                    | Array<{
+                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        /** the job's ID, or the workload's name */
+                        id: string
+                        name: string
+                      }>
+                    | undefined
+                  /** when the next result is due, collected or not */
+                  nextDeletionAt?: number | undefined
+                  /** results that have not been downloaded, or were deleted before that */
+                  uncollected: Array<{
+                    kind: 'job' | 'map' | 'study' | 'pipeline'
+                    /** the job's ID, or the workload's name */
+                    id: string
+                    name: string
+                    /** when the deputy deletes the result */
+                    deletesAt: number
+                  }>
+                  /** its newest jobs and workloads, unchecked, since it may have another release */
+                  list: unknown
+                }
+              | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
+              | undefined
+            /** about results that will be deleted soon, and work that was lost */
+            warnings: Array<string>
+          }
+        | undefined
+    }
+  }
   /** List the jobs and workloads in the deputy's report */
   'GET /v1/deputy/jobs': {
     query?: { state?: string | undefined; text?: string | undefined; plans?: 'true' | 'false' | undefined }
@@ -4614,6 +4723,14 @@ export interface Operations {
             why?: string | undefined
             /** when the host last responded */
             seenAt: number
+            /** whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them */
+            logins?:
+              | {
+                  bucket?: boolean | undefined
+                  hub?: boolean | undefined
+                  registry?: boolean | undefined
+                }
+              | undefined
             terms?:
               | {
                   /** the memory that a deputy may use */
@@ -5674,10 +5791,19 @@ export interface Operations {
       kept: boolean
     }
   }
-  /** Delete the keys of all buckets */
+  /** Delete the keys of all buckets, and all logins of the user's deputy */
   'DELETE /v1/data/buckets/login': {
     answer: {
       removed: boolean
+      /** the hosts that were asked to delete all logins of the user's deputy */
+      deputyHosts?:
+        | Array<{
+            peer: string
+            name: string
+            /** if not, the node keeps asking */
+            isConfirmed: boolean
+          }>
+        | undefined
     }
   }
   /** Set the token that the node uses to download private or gated models */

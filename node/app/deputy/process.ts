@@ -4,7 +4,7 @@ import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
 import { homedir, tmpdir } from 'node:os'
 import { Duplex } from 'node:stream'
 import { json } from 'node:stream/consumers'
-import { loadConfig } from '../../core/config/index.ts'
+import { type Config, loadConfig } from '../../core/config/index.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import {
   CONNECTION_WINDOW_BYTES,
@@ -16,6 +16,8 @@ import {
 } from '../../deputies/control.ts'
 import { diskUsage } from '../../deputies/disk-usage.ts'
 import type { DeputyReport } from '../../deputies/report.ts'
+import { Models } from '../../files/models/models.ts'
+import type { JobSources } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine } from '../../jobs/peer-requests/one-line.ts'
 import type { Mandate } from '../../jobs/projects/mandate.ts'
@@ -24,18 +26,24 @@ import { waitForProviders } from '../connection/background.ts'
 import { configuredSocket } from '../connection/connect.ts'
 import { runDaemon } from '../daemon/daemon.ts'
 import { type ApiClient, apiClient } from '../http/client.ts'
-import { serveSession } from '../remote/host.ts'
+import { type RetentionHooks, serveSession } from '../remote/host.ts'
 import { GatewayProxy } from './gateway-proxy.ts'
 import { listingOf } from './listing.ts'
+import { DeputyLogins } from './logins.ts'
 import { Retention } from './retention.ts'
-import { NodeWork } from './work.ts'
+import { checkServers } from './servers.ts'
+import { NodeWork, savedJobs, workAt } from './work.ts'
+
+const SWEEP_INTERVAL_MS = 10_000
 
 interface Deputy {
   node: SwarmNode
+  config: Config
   client: ApiClient
   socket: string
   root: string
   retention: Retention
+  logins: DeputyLogins
   quotaBytes: number
   /** Resolves once the node has had its chance to find providers. */
   joined: Promise<void>
@@ -60,6 +68,7 @@ export async function serveDeputy(invocation: Invocation<object>): Promise<numbe
     const deputy = await started.promise
     if (path === ControlPath.mandate) return await deputy.node.mandates.adopt(argument as Mandate)
     if (path === ControlPath.report) return await report(deputy, argument as Usage)
+    if (path === ControlPath.logout) return deputy.logins.logOut()
     if (path === ControlPath.cancel) return await cancel(deputy)
     throw new Error(`${path} is unknown`)
   }
@@ -104,25 +113,57 @@ async function runNode(
       const client = apiClient(socket)
       const root = `${config.dataDir}-remote`
       const retention = new Retention({ client, root, quotaBytes, usedBytes: async () => await diskUsage(homedir()) })
+      const logins = new DeputyLogins({
+        data: node.data,
+        dataDir: config.dataDir,
+        unfinished: async () => await unfinishedJobs(node, client, config.dataDir),
+        models: new Models(config.modelHub, env)
+      })
+      const sweep = (): void => void logins.sweep().catch((error: Error) => err.line(`logins: ${error.message}`))
+      setInterval(sweep, SWEEP_INTERVAL_MS).unref()
       const joined = waitForProviders(client, { config }, err).catch(() => {})
-      onReady({ node, client, socket, root, retention, quotaBytes, joined })
+      onReady({ node, config, client, socket, root, retention, logins, quotaBytes, joined })
     }
   })
 }
 
-async function openSession({ joined, socket, root, retention }: Deputy, connection: Duplex): Promise<void> {
+async function unfinishedJobs(node: SwarmNode, client: ApiClient, dataDir: string): Promise<JobSources[]> {
+  const running = (await new NodeWork(client).workloads()).filter(({ endedAt }) => endedAt === undefined)
+  const saved = await Promise.all(running.map(async (workload) => await savedJobs(dataDir, workload)))
+  return [...saved.flat(), ...(await node.sourcesInUse())]
+}
+
+async function openSession(deputy: Deputy, connection: Duplex): Promise<void> {
+  const { joined, config, socket, root, retention, logins } = deputy
   await joined
-  await serveSession(connection, { socket, retention, greeting: { version: swarmVersion(), root } })
+  await using loan = logins.borrow()
+  const hooks: RetentionHooks = {
+    async admit(admission) {
+      await checkServers(admission, config)
+      if (admission.footprint !== undefined) await retention.admit(admission.footprint)
+    },
+    takeLogins: loan.give,
+    async jobsAt(path) {
+      const workload = workAt(path)
+      return workload === undefined ? [] : await savedJobs(config.dataDir, workload)
+    },
+    markCollected: async (collected) => await retention.markCollected(collected),
+    checkRequest: async (...request) => await retention.checkRequest(...request)
+  }
+  await serveSession(connection, { socket, retention: hooks, greeting: { version: swarmVersion(), root } })
 }
 
 async function report(
-  { node, client, retention, quotaBytes }: Deputy,
+  { node, client, retention, logins, quotaBytes }: Deputy,
   { usedBytes, keepsUntil }: Usage
 ): Promise<DeputyReport> {
   // Results that were downloaded make room for those that were not.
-  if (usedBytes > quotaBytes) await retention.admit({}).catch(() => {})
+  if (usedBytes > quotaBytes) await retention.admit().catch(() => {})
   const at = Date.now()
-  return { at, peer: node.peer, ...(await retention.review(keepsUntil)), list: await listingOf(client) }
+  const review = await retention.review(keepsUntil)
+  // After this report, the host may stop the deputy.
+  if (!review.isBusy) await logins.sweep()
+  return { at, peer: node.peer, ...review, list: await listingOf(client) }
 }
 
 async function cancel({ node, client, joined }: Deputy): Promise<void> {

@@ -8,7 +8,7 @@ import { scratch } from '../../files/data/_sets.ts'
 import type { ApiClient } from '../http/client.ts'
 import { typedCalls } from '../http/typed-calls.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
-import { SnapshotStore } from '../remote/snapshot-store.ts'
+import { footprintOf, SnapshotStore } from '../remote/snapshot-store.ts'
 import type { Snapshots } from '../remote/wire.ts'
 import { Retention } from './retention.ts'
 
@@ -184,7 +184,7 @@ test('jobs that share a directory keep it until the last one is due', async (t) 
   await collect(first)
   node.now += 10 * DAY_MS
   addJob('second', 0, { output: first.output })
-  await t.throwsAsync(retention().admit(project(30_000)), { code: 'ERR_DEPUTY_FULL' })
+  await t.throwsAsync(retention().admit(footprintOf(project(30_000))), { code: 'ERR_DEPUTY_FULL' })
   node.now += 10 * DAY_MS
   t.deepEqual(await uncollected(), [['second', 24]])
   t.true(existsSync(first.output))
@@ -198,12 +198,15 @@ test('a full quota deletes the oldest collected results, and then refuses the up
   const newer = addMap('newer', 20_000, 'completed')
   for (const work of [kept[1]!, newer, older]) await collect(work)
   const existing = (): boolean[] => [...kept, older, newer].map(({ output }) => existsSync(output))
-  await t.throwsAsync(retention().admit(project(60_000)), { code: 'ERR_DEPUTY_FULL', message: /may store only/ })
-  await retention().admit(project(5000))
+  await t.throwsAsync(retention().admit(footprintOf(project(60_000))), {
+    code: 'ERR_DEPUTY_FULL',
+    message: /may store only/
+  })
+  await retention().admit(footprintOf(project(5000)))
   t.deepEqual(existing(), [true, true, true, true])
-  await retention().admit(project(10_000))
+  await retention().admit(footprintOf(project(10_000)))
   t.deepEqual(existing(), [true, true, false, true])
-  await t.throwsAsync(retention().admit(project(30_000)), {
+  await t.throwsAsync(retention().admit(footprintOf(project(30_000))), {
     code: 'ERR_DEPUTY_FULL',
     message: /collect its results with `swarm job result j-precious`$/
   })
@@ -220,8 +223,8 @@ test('a removed workload makes room only if it was collected', async (t) => {
   const uncollected = addMap('other', 40_000, 'stopped')
   await collect(collected)
   node.maps = []
-  await retention().admit(project(20_000))
-  await t.throwsAsync(retention().admit(project(40_000)), { code: 'ERR_DEPUTY_FULL' })
+  await retention().admit(footprintOf(project(20_000)))
+  await t.throwsAsync(retention().admit(footprintOf(project(40_000))), { code: 'ERR_DEPUTY_FULL' })
   t.deepEqual([existsSync(collected.output), existsSync(uncollected.output)], [false, true])
 })
 
@@ -233,7 +236,7 @@ test('a result stays while a job may read it', async (t) => {
   const reader = addJob('train', 0, { phase: 'waiting' })
   for (const { name } of [collected, other])
     await retention().checkRequest('POST', '/v1/jobs', reading(name, reader.output))
-  await t.throwsAsync(retention().admit(project(20_000)), { code: 'ERR_DEPUTY_FULL' })
+  await t.throwsAsync(retention().admit(footprintOf(project(20_000))), { code: 'ERR_DEPUTY_FULL' })
   node.now += 20 * DAY_MS
   t.deepEqual(await uncollected(), [['other', 21]])
   t.true(existsSync(collected.output))
@@ -246,10 +249,10 @@ test('a downloaded copy collects its job, and makes room too', async (t) => {
   const { retention, write, addJob, collect, uncollected } = await deputy(t)
   const job = addJob('train', 40_000)
   const copy = write('copy', 40_000)
-  await t.throwsAsync(retention().admit(project(45_000)), { code: 'ERR_DEPUTY_FULL' })
+  await t.throwsAsync(retention().admit(footprintOf(project(45_000))), { code: 'ERR_DEPUTY_FULL' })
   await collect({ ...job, output: copy })
   t.deepEqual(await uncollected(), [])
-  await retention().admit(project(45_000))
+  await retention().admit(footprintOf(project(45_000)))
   t.false(existsSync(copy))
 })
 
@@ -261,10 +264,10 @@ test('the uploads of ended work make room, and those of waiting work do not', as
   for (const file of await store.begin(project(45_000))) await store.receive(file, Readable.from(Buffer.alloc(45_000)))
   await store.submit(async () => ({ owner: '/v1/jobs/j-train' }))
   node.now = Date.now()
-  await retention().admit(project(45_000))
-  await t.throwsAsync(retention().admit(project(40_000)), { code: 'ERR_DEPUTY_FULL' })
+  await retention().admit(footprintOf(project(45_000)))
+  await t.throwsAsync(retention().admit(footprintOf(project(40_000))), { code: 'ERR_DEPUTY_FULL' })
   job.phase = 'ended'
-  await retention().admit(project(40_000))
+  await retention().admit(footprintOf(project(40_000)))
   t.deepEqual(globSync(join(root, 'cache/*')), [])
 })
 

@@ -17,7 +17,7 @@ import { bytes } from '../format/units.ts'
 import type { ApiClient } from '../http/client.ts'
 import { SnapshotStore } from '../remote/snapshot-store.ts'
 import { partsOf, type Submission } from '../remote/submission.ts'
-import { type Collected, type Snapshots, SUBMISSION } from '../remote/wire.ts'
+import { type Collected, type Footprint, SUBMISSION } from '../remote/wire.ts'
 import { type Ledger, type Result, withLedger } from './ledger.ts'
 import { collectAdvice, deletedError } from './retention-text.ts'
 import { keyOf, NodeWork, type Work, type WorkId, workAt } from './work.ts'
@@ -91,23 +91,23 @@ export class Retention {
   }
 
   /** Makes room for an upload. Call it before the snapshots are claimed. @throws DeputyError full */
-  async admit(snapshots: Snapshots): Promise<void> {
+  async admit(upload: Footprint = { copyBytes: 0, files: {} }): Promise<void> {
     const { root, quotaBytes, usedBytes } = this.#options
     const store = new SnapshotStore(root)
-    const fits = async (): Promise<boolean> => (await usedBytes()) + store.spaceFor(snapshots).addedBytes <= quotaBytes
+    const fits = async (): Promise<boolean> => (await usedBytes()) + store.spaceFor(upload).addedBytes <= quotaBytes
     if (await fits()) return
     await this.#change(async (ledger, save) => {
-      const { totalBytes, addedBytes } = store.spaceFor(snapshots)
+      const { totalBytes, addedBytes } = store.spaceFor(upload)
       if (totalBytes > quotaBytes) {
         const problem = `this work needs ${bytes(totalBytes)}, but your deputy may store only ${bytes(quotaBytes)}`
         throw new DeputyError(DeputyErrorCode.full, `${problem}: send less data`)
       }
       const folders = await this.#update(ledger, await this.#work.list())
-      await this.#sweepSnapshots(snapshots)
+      await this.#sweepSnapshots(upload)
       for (const folder of folders.filter(({ isSpare }) => isSpare).toSorted((a, b) => a.deletesAt - b.deletesAt)) {
         if (await fits()) return
         await this.#delete(folder, ledger, save)
-        await this.#sweepSnapshots(snapshots)
+        await this.#sweepSnapshots(upload)
       }
       if (await fits()) return
       const problem = `your deputy has used ${bytes(await usedBytes())} of ${bytes(quotaBytes)}, and this work needs ${bytes(addedBytes)}`
@@ -231,7 +231,7 @@ export class Retention {
   }
 
   /** @param upload if given, all cached files that neither it nor a snapshot needs are deleted too */
-  async #sweepSnapshots(upload?: Snapshots): Promise<void> {
+  async #sweepSnapshots(upload?: Footprint): Promise<void> {
     const store = new SnapshotStore(this.#options.root)
     await store.open()
     await store.sweep(

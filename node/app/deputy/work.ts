@@ -1,6 +1,8 @@
 /** Describes all kinds of work on a node alike, as far as retention needs it. */
+import { join } from 'node:path'
 import type { Uncollected } from '../../deputies/report.ts'
-import { JobPhase, type ListedJob } from '../../jobs/job.ts'
+import { JobPhase, type JobSources, type ListedJob } from '../../jobs/job.ts'
+import { WORKLOAD_NAME_PATTERN, WorkloadFolder } from '../../workloads/base/workload-folder.ts'
 import { hasFailed, mapRow, pipelineRow, studyRow, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { type ApiClient, NodeAnswerError, responseJson } from '../http/client.ts'
 import type { OwnerState } from '../remote/snapshot-store.ts'
@@ -39,6 +41,16 @@ export function keyOf({ kind, id }: WorkId): string {
   return `${kind}/${id}`
 }
 
+/** The jobs that a workload starts, as it has saved them. */
+export async function savedJobs(dataDir: string, { kind, id }: WorkId): Promise<JobSources[]> {
+  if (kind === 'job' || !WORKLOAD_NAME_PATTERN.test(id)) return []
+  type Saved = { job: JobSources } | { steps: Array<{ job: JobSources }> }
+  const folder = new WorkloadFolder<Saved>(join(dataDir, ROUTES[kind], id), kind === 'pipeline' ? 'steps' : kind)
+  const saved = await folder.read()
+  if (saved === undefined) return []
+  return 'steps' in saved ? saved.steps.map(({ job }) => job) : [saved.job]
+}
+
 export class NodeWork {
   readonly #client: ApiClient
 
@@ -48,6 +60,12 @@ export class NodeWork {
 
   /** What the user submitted. The jobs and maps of a workload are part of it. */
   async list(): Promise<Work[]> {
+    const workloads = await this.workloads()
+    const jobs = (await this.#jobs()).filter(({ parent, dryRun }) => parent === undefined && dryRun !== true)
+    return [...jobs.map(jobWork), ...workloads]
+  }
+
+  async workloads(): Promise<Work[]> {
     const { maps } = await responseJson(this.#client.maps.$get())
     const { studies } = await responseJson(this.#client.studies.$get())
     const { steps: pipelines } = await responseJson(this.#client.steps.$get())
@@ -56,7 +74,6 @@ export class NodeWork {
       ({ name, output }) => !steps.some((step) => step.map === name && step.output === output)
     )
     return [
-      ...(await this.#jobs()).filter(({ parent, dryRun }) => parent === undefined && dryRun !== true).map(jobWork),
       ...ownMaps.map((view) => workloadWork('map', mapRow(view), view.output)),
       ...studies.map((view) => workloadWork('study', studyRow(view), view.output)),
       ...pipelines.map((view) => workloadWork('pipeline', pipelineRow(view), view.output))

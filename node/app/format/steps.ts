@@ -5,6 +5,7 @@
 import { cut } from './table.ts'
 import { elapsed } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
+import { isAsking } from '../terminal/question.ts'
 
 /** Step numbers are fixed, because a failed attempt returns to an earlier step. */
 export const STEPS = ['pack', 'offer', 'plan', 'lease', 'start', 'end', 'result', 'receipts', 'done'] as const
@@ -39,6 +40,7 @@ export function createSteps(sink: Sink, sinceAt: number, now: () => number = Dat
     isDrawn = false
   }
   const draw = (): void => {
+    if (isAsking()) return
     const text = colors.cyan(cut(`${FRAMES[frame++ % FRAMES.length]} ${current}`, Math.max(10, sink.width - 12)))
     clear()
     sink.write(isBrief ? `${text} ${time()}` : `${time()}  ${text}`)

@@ -192,6 +192,7 @@ export function createNodeDouble(): NodeDouble {
       return { job: JOB, archive: { sha256: 'a'.repeat(64), sizeBytes: 1234, files: 3, leftOut: [] } }
     },
     jobs: () => [...node.state.jobs.values()],
+    sourcesInUse: async () => [],
     job: view,
     findJob: async (job) => view(job),
     listJobs: async (query = {}) => pageOf([...node.state.jobs.values()], query),
@@ -405,6 +406,8 @@ export function createNodeDouble(): NodeDouble {
       leftOut: async () => [],
       useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),
       forgetBucketLogins: () => {},
+      logins: () => ({ buckets: [], hubs: [], repositories: [] }),
+      retainLogins: () => {},
       describe: async () => undefined,
       pinUrl: async () => ({}),
       useLogin: (image, login) => void node.calls.push(['useLogin', image, login]),

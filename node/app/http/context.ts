@@ -37,7 +37,10 @@ export interface ApiContext {
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing' | 'damage'>
   /** This user's deputy on another machine. */
-  deputy: Pick<OwnDeputy, 'view' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession'>
+  deputy: Pick<
+    OwnDeputy,
+    'view' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession' | 'allowLogins' | 'logOut'
+  >
   /** The deputies that this machine runs for others. */
   deputyHost: Pick<DeputyHost, 'list' | 'remove'>
   /** The settings that this node runs with, and where each comes from. */

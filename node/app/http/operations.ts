@@ -344,6 +344,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       "Revoke the deputy's key, and delete it with its work and results",
       deputy.DeputyRemovedSchema
     ],
+    'PUT /v1/deputy/logins': ["Say which kinds of login the deputy's host may get", deputy.OwnDeputySchema],
     'GET /v1/deputy/jobs': ["List the jobs and workloads in the deputy's report", DeputyRowsSchema],
     'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema],
     'POST /v1/deputy/check': ['Ask whether jobs may go to the deputy', ObstacleSchema]
@@ -428,7 +429,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Set the endpoint and keys for [`s3://` URLs](../guides/buckets.md)',
       acknowledgement('kept')
     ],
-    'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', acknowledgement('removed')],
+    'DELETE /v1/data/buckets/login': [
+      "Delete the keys of all buckets, and all logins of the user's deputy",
+      deputy.LogoutSchema
+    ],
     'PUT /v1/data/hub-token': [
       'Set the token that the node uses to download private or gated models',
       acknowledgement('kept')

@@ -6,7 +6,7 @@ import { describeFailure, internalError, UsageError } from '../command/errors.ts
 import type { NodeLocation } from '../connection/connect.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, apiClient } from '../http/client.ts'
-import type { Sink } from '../terminal/output.ts'
+import { type Sink, warn } from '../terminal/output.ts'
 import { DEPUTY } from './commands.ts'
 import { openDeputyLink } from './deputy-link.ts'
 import { type DeputyWork, openDeputyWork } from './deputy-work.ts'
@@ -83,6 +83,11 @@ export async function submitToDeputy<T>(
       throw internalError('ERR_HOST_LOST', problem, 'see `swarm ps` before you submit it again', { cause })
     }
     if (ties.deputy !== undefined) throw explainOutage(cause, host, work, ties.deputy)
+    // Work that stays on this machine has never reached the host, so it is too late to fall back.
+    if (proxy?.hasSent === true) {
+      warn(context.invocation.output.err, `your deputy on ${host} has not started this work; --no-deputy keeps it here`)
+      throw cause
+    }
     // If the work itself is at fault, the submission on this machine fails too, and says why.
     const { failure = cause } = proxy ?? {}
     if (failure instanceof DeputyObstacleError) return { reason: failure.reason }

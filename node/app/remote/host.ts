@@ -7,6 +7,7 @@ import { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { otherClaimant } from '../../core/disk/shared-folder.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
+import type { JobSources } from '../../jobs/job.ts'
 import type { Invocation } from '../command/command.ts'
 import { describeFailure } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -22,12 +23,14 @@ import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
+  type Admission,
   type DatasetSnapshot,
   ELSEWHERE,
   type Collected,
   type FileEntry,
   GREETING,
   type Greeting,
+  type Logins,
   SESSION_OPTIONS,
   type Snapshots,
   SUBMISSION,
@@ -35,8 +38,11 @@ import {
 } from './wire.ts'
 
 /** A deputy's hooks, since it limits and deletes what it stores. Each may refuse the request by throwing. */
-interface RetentionHooks {
-  admit: (snapshots: Snapshots) => Promise<void>
+export interface RetentionHooks {
+  admit: (admission: Admission) => Promise<void>
+  takeLogins: (logins: Logins) => Promise<void>
+  /** What the workload at this API path reads from servers. */
+  jobsAt: (path: string) => Promise<JobSources[]>
   markCollected: (collected: Collected) => Promise<void>
   checkRequest: (method: string, path: string, body: string) => Promise<void>
 }
@@ -112,11 +118,14 @@ async function handle(context: RequestContext): Promise<void> {
   const { socket, store, retention, stream, method, url } = context
   const argument: unknown = JSON.parse(url.searchParams.get('json') ?? 'null')
   switch (`${method} ${url.pathname}`) {
-    case 'POST /snapshots': {
-      const snapshots = JSON.parse(await bodyOf(stream)) as Snapshots
-      await retention?.admit(snapshots)
-      return respond(stream, await store.begin(snapshots))
-    }
+    case 'POST /admission':
+      return respond(stream, await retention?.admit(JSON.parse(await bodyOf(stream)) as Admission))
+    case 'PUT /logins':
+      return respond(stream, await retention?.takeLogins(JSON.parse(await bodyOf(stream)) as Logins))
+    case 'GET /sources':
+      return respond(stream, await retention?.jobsAt(argument as string))
+    case 'POST /snapshots':
+      return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
     case 'POST /collected':
       return respond(stream, await retention?.markCollected(argument as Collected))
     case 'DELETE /snapshots':

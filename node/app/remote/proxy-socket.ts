@@ -11,6 +11,7 @@ import type { Invocation } from '../command/command.ts'
 import type { NodeLocation } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import { warn } from '../terminal/output.ts'
+import { DeputyAdmission } from './deputy-admission.ts'
 import type { HostLink } from './host-link.ts'
 import { LocalRules } from './local-rules.ts'
 import { HostProxy } from './proxy.ts'
@@ -32,7 +33,7 @@ export interface ProxySocket extends AsyncDisposable {
 export async function serveProxy(
   link: HostLink,
   local: NodeLocation,
-  invocation: Invocation<{ quiet?: true }>,
+  invocation: Invocation<{ quiet?: true; yes?: true }>,
   isDeputy: boolean
 ): Promise<ProxySocket> {
   const { flags, env } = invocation
@@ -43,7 +44,8 @@ export async function serveProxy(
     if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)
   }
   const results = new Results(link, join(stateDir(), 'remote'), { note, warn: (text) => warn(err, plain(text)) })
-  const proxy = new HostProxy({ link, rules, results, note })
+  const admission = isDeputy ? new DeputyAdmission(link, local, invocation) : undefined
+  const proxy = new HostProxy({ link, rules, admission, results, note })
   const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   const server = createServer((request, response) => void proxy.serve(request, response))

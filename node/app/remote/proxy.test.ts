@@ -29,7 +29,13 @@ async function deputy(t: ExecutionContext, only = '') {
     const view = method === 'GET' && url === '/v1/maps/render' ? map : { job: 'j-1', only: '' }
     response.setHeader('content-type', 'application/json').end(JSON.stringify(view))
   })
-  const retention = { admit: async () => {}, markCollected: async () => {}, checkRequest: async (_: string) => {} }
+  const retention = {
+    admit: async () => {},
+    takeLogins: async () => {},
+    jobsAt: async () => [],
+    markCollected: async () => {},
+    checkRequest: async (_: string) => {}
+  }
   const greeting = { version: '', root: join(dir, 'remote') }
   const host = createSocketServer((connection) => void serveSession(connection, { socket, greeting, retention }))
   t.teardown(() => void host.close())

@@ -13,23 +13,29 @@ import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { secretsOfCommit } from '../../files/archive/secret-search.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { searchPaths } from '../../files/secrets/find.ts'
+import { namedHub } from '../../files/models/named-hub.ts'
+import type { JobSources } from '../../jobs/job.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import type { JobContents } from '../http/exposure.ts'
+import type { DeputyAdmission } from './deputy-admission.ts'
 import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
+import { footprintOf } from './snapshot-store.ts'
 import { partsOf, type Submission } from './submission.ts'
 import { UnsupportedOnHostError, Upload } from './upload.ts'
-import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
+import { type Collected, type FileEntry, type Logins, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
 const REMOVAL_ROUTE = /^DELETE \/v1\/(?:maps|studies|steps)\/[^/]+$/
+const RESUME_ROUTE = /^POST \/v1\/(?:maps|studies)\/[^/]+\/resume$/
+const LOGIN_ROUTE = /^PUT \/v1\/data\/(?:hub-token|image-login|buckets\/login)$/
 const FOLLOW_COMMANDS: Readonly<Record<string, string>> = {
   jobs: 'job wait',
   maps: 'map watch',
@@ -60,6 +66,8 @@ interface View extends UploadNotes {
 interface ProxyOptions {
   link: HostLink
   rules: LocalRules
+  /** Set if the host is a deputy. */
+  admission?: DeputyAdmission | undefined
   results: Results
   note: (text: string) => void
 }
@@ -69,6 +77,8 @@ export class HostProxy {
   followCommand: string | undefined
   /** Commands tolerate a job without results, so a failed download is recorded here to make the command fail. */
   downloadFailure: CliError | undefined
+  /** Whether the host has got anything of the work. */
+  hasSent = false
   /** Whether the host may have started work. If not, the work can be submitted elsewhere without running twice. */
   mayHaveSubmitted = false
   /** The last error of the proxy itself. The command sees only its description. */
@@ -118,8 +128,13 @@ export class HostProxy {
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
     }
     if (link.isDeputy && REMOVAL_ROUTE.test(route)) await this.#downloadBeforeRemoval(url)
-    const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
+    // Commands offer every login that they find. A deputy gets only those that `DeputyAdmission` returns.
+    if (link.isDeputy && LOGIN_ROUTE.test(route)) return void response.end(JSON.stringify({ kept: true }))
+    const { upload, logins } = SUBMISSION.test(route)
+      ? await this.#upload(body as Submission, disconnected.signal)
+      : { upload: undefined, logins: await this.#loginsFor(route, url, body) }
     const hostBody = JSON.stringify(await this.#rewriteBodyForHost(route, body))
+    if (logins !== undefined) await link.call('PUT', '/logins', JSON.stringify(logins))
     if (upload !== undefined) this.mayHaveSubmitted = true
     const hostResponse = await link.send(method, url, hostBody, disconnected.signal)
     // 500 and 503 can also mean that the host's node stopped halfway.
@@ -166,8 +181,22 @@ export class HostProxy {
     return { ...(body as object), output: await results.hostFolder(output) }
   }
 
-  async #upload(body: Submission, signal: AbortSignal): Promise<Upload> {
-    const { link, rules, note } = this.#options
+  /** A deputy deletes logins when work ends, so requests that take up ended work need them again. */
+  async #loginsFor(route: string, path: string, body: unknown): Promise<Logins | undefined> {
+    const { link, admission } = this.#options
+    const { uploadTo } = (body ?? {}) as JobSources
+    if (RESULT_ROUTE.test(route) && uploadTo !== undefined) return await admission?.admit([{ uploadTo }])
+    if (!RESUME_ROUTE.test(route) || admission === undefined) return undefined
+    const jobs = await link.call<JobSources[]>('GET', withArgument('/sources', path))
+    // The user's token goes only to her own hub, whichever the host names.
+    const hub = namedHub(process.env)
+    return await admission.admit(
+      jobs.map(({ image, data = [] }) => ({ image, data: data.map((set) => ({ path: set.path, hub })) }))
+    )
+  }
+
+  async #upload(body: Submission, signal: AbortSignal): Promise<{ upload: Upload; logins: Logins | undefined }> {
+    const { link, rules, admission, note } = this.#options
     this.followCommand = undefined
     // The jobs of maps, studies and pipelines notify nobody.
     if ('source' in body) rules.applyNotifySetting(body)
@@ -185,15 +214,18 @@ export class HostProxy {
     const upload = new Upload(link.root, signal)
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
+    let allow: string[] = []
     if (link.isDeputy) {
       const commits = roots.flatMap(({ job, root }) => secretsOfCommit(root, job.repository))
       const findings = [...commits, ...(await searchPaths([...upload.files]))]
-      const allow = await rules.checkSecrets(
+      allow = await rules.checkSecrets(
         findings,
         roots.flatMap(({ root }) => root || [])
       )
-      if (allow.length > 0) await link.call('POST', '/v1/privacy/secrets', JSON.stringify({ allow }))
     }
+    const logins = await admission?.admit(jobs, footprintOf(upload.snapshots))
+    this.hasSent = true
+    if (allow.length > 0) await link.call('POST', '/v1/privacy/secrets', JSON.stringify({ allow }))
     const claim = async () => await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
     const missing = await claim()
     if (link.isDeputy && upload.datasets.length > 0) await link.call('PUT', '/copies', JSON.stringify(upload.datasets))
@@ -201,7 +233,7 @@ export class HostProxy {
     note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
     const sendFile: SendFile = async (file, content) => await link.call('PUT', withArgument('/file', file), content)
     if (await upload.send(body, missing, sendFile)) await claim()
-    return upload
+    return { upload, logins }
   }
 
   /**

@@ -14,7 +14,7 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { MAX_COPY_BYTES } from '../../files/data/dataset-copies.ts'
 import { UsageError } from '../command/errors.ts'
-import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
+import { type Entry, type FileEntry, type Footprint, type Snapshots, transferAll } from './wire.ts'
 
 /** How long to keep unused files for a re-run, and an interrupted upload for a retry. */
 const UNUSED_TTL_MS = 3 * 86_400_000
@@ -59,16 +59,13 @@ export class SnapshotStore {
    * The disk space that a submission takes, at most: `totalBytes` with all of its files, and `addedBytes` without those
    * that are here already.
    */
-  spaceFor(snapshots: Snapshots): { totalBytes: number; addedBytes: number } {
-    // The node packs a project, whose snapshot has folders, and copies small datasets. It reads large ones in place.
-    const copied = Object.values(snapshots).filter(
-      (entries) => entries.some(({ type }) => type === 'folder') || sizeOf(entries) <= MAX_COPY_BYTES
-    )
-    const copyBytes = sizeOf(copied.flat())
-    return {
-      totalBytes: copyBytes + sizeOf([...this.#byCachePath(snapshots).values()]),
-      addedBytes: copyBytes + sizeOf(this.#missingFiles(snapshots))
+  spaceFor({ copyBytes, files }: Footprint): { totalBytes: number; addedBytes: number } {
+    const space = { totalBytes: copyBytes, addedBytes: copyBytes }
+    for (const [name, sizeBytes] of Object.entries(files)) {
+      space.totalBytes += sizeBytes
+      if (!existsSync(join(this.root, 'cache', name))) space.addedBytes += sizeBytes
     }
+    return space
   }
 
   /** The files of a snapshot that `begin` has claimed. `cached` is relative to the root. */
@@ -171,7 +168,7 @@ export class SnapshotStore {
    * Removes the snapshots that no owner needs, and files that have long been unused.
    * @param roomFor an upload for which all unused files go at once, except its own
    */
-  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now(), roomFor?: Snapshots): Promise<void> {
+  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now(), roomFor?: Footprint): Promise<void> {
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
       // A running workload's jobs may still read the snapshots of an earlier submission.
@@ -192,12 +189,12 @@ export class SnapshotStore {
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
     if (unsubmitted.some((id) => !existsSync(join(this.root, SNAPSHOTS_FOLDER, id)))) return
-    const wanted = roomFor && this.#byCachePath(roomFor)
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.root, folder))) {
         const path = join(this.root, folder, name)
         const { nlink, ctimeMs } = await stat(path)
-        const isDue = folder === 'cache' && wanted !== undefined ? !wanted.has(path) : now - ctimeMs > UNUSED_TTL_MS
+        const isDue =
+          folder === 'cache' && roomFor !== undefined ? !(name in roomFor.files) : now - ctimeMs > UNUSED_TTL_MS
         if ((folder === 'partial' || nlink === 1) && isDue) await rm(path, { recursive: true })
       }
   }
@@ -216,14 +213,30 @@ export class SnapshotStore {
     if (entry.type === 'file') await link(this.#cachePath(entry), bytesOf(path))
   }
 
-  /** Hard links share their mode, so it is part of the cache key. */
-  #cachePath({ path, sha256, mode }: FileEntry): string {
-    return join(this.root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
+  #cachePath(entry: FileEntry): string {
+    return join(this.root, 'cache', cacheName(entry))
   }
 
   #newPartialPath(): string {
     return join(this.root, 'partial', randomUUID())
   }
+}
+
+export function footprintOf(snapshots: Snapshots): Footprint {
+  // The node packs a project, whose snapshot has folders, and copies small datasets. It reads large ones in place.
+  const copied = Object.values(snapshots).filter(
+    (entries) => entries.some(({ type }) => type === 'folder') || sizeOf(entries) <= MAX_COPY_BYTES
+  )
+  const files = Object.values(snapshots).flatMap((entries) => entries.filter((entry) => entry.type === 'file'))
+  return {
+    copyBytes: sizeOf(copied.flat()),
+    files: Object.fromEntries(files.map((entry) => [cacheName(entry), entry.sizeBytes]))
+  }
+}
+
+/** Hard links share their mode, so it is part of the name. */
+function cacheName({ path, sha256, mode }: FileEntry): string {
+  return hash('sha256', JSON.stringify([path, sha256, mode]))
 }
 
 function sizeOf(entries: readonly Entry[]): number {

@@ -10,12 +10,14 @@ export interface Job {
   strict?: boolean
   notify?: string[]
   image?: string
+  apt?: string
+  uploadTo?: { url: string }
   repository?: Repository
   requirements?: string
   packages?: { text: string }
   include?: string[]
   inPlace?: boolean
-  data?: Array<Placement & { name: string; path?: string; convertedFrom?: string }>
+  data?: Array<Placement & { name: string; path?: string; hub?: string; convertedFrom?: string }>
 }
 
 interface Folder {

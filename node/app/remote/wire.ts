@@ -1,5 +1,6 @@
 /** The wire protocol of `--on`: HTTP/2 over the standard input and output of one ssh session. */
 import { pMapSettled } from 'p-map'
+import type { BucketLogin } from '../../files/buckets/logins.ts'
 
 /** Begins the host's first line. Anything before it comes from the shell's startup files. */
 export const GREETING = 'swarm-remote-1 '
@@ -27,6 +28,31 @@ export type FileEntry = Extract<Entry, { type: 'file' }>
 
 /** Snapshot entries, keyed by snapshot ID. Paths are absolute paths on the user's machine. */
 export type Snapshots = Record<string, Entry[]>
+
+/** The disk space of an upload, without the names or digests of its files. */
+export interface Footprint {
+  /** What the node copies or packs. */
+  copyBytes: number
+  /** The size of each file, by its opaque name in the host's cache. */
+  files: Record<string, number>
+}
+
+/** All that a deputy learns about work before it accepts it. */
+export interface Admission {
+  footprint?: Footprint | undefined
+  /** The origins of its buckets, registries and web servers. */
+  servers: string[]
+  /** For each model, the hub that the user has named. */
+  hubs: Array<{ hub?: string | undefined }>
+  usesApt: boolean
+}
+
+/** What a deputy gets with accepted work. A bucket's login has no keys if the work needs none. */
+export interface Logins {
+  buckets: Array<{ url: string; login: BucketLogin }>
+  hubs: Array<{ token: string; hub?: string | undefined }>
+  images: Array<{ image: string; login: string }>
+}
 
 /** Tells a deputy which snapshot holds a dataset. */
 export interface DatasetSnapshot {

@@ -10,6 +10,13 @@ const TYPE_AHEAD_DRAIN_MS = 50
 
 export const YES_NO: Readonly<Record<string, boolean>> = { y: true, yes: true, n: false, no: false }
 
+let openQuestions = 0
+
+/** Whether a question waits for its answer, so that no spinner may draw over it. */
+export function isAsking(): boolean {
+  return openQuestions > 0
+}
+
 /** Whether a person started the command at a terminal, and so expects its questions. A script gets the defaults. */
 export function isInteractive({ err, json }: Pick<Output, 'err' | 'json'>): boolean {
   return !json && err.isTerminal && Boolean(process.stdin.isTTY)
@@ -50,6 +57,7 @@ export async function askWord<T>(
     closed.abort()
   })
   terminal.on('close', () => closed.abort())
+  openQuestions++
   try {
     if (isConsent) {
       await delay(TYPE_AHEAD_DRAIN_MS)
@@ -69,6 +77,7 @@ export async function askWord<T>(
     sink.line()
     return undefined
   } finally {
+    openQuestions--
     terminal.close()
     if (isConsent && isInterrupted) process.kill(process.pid, 'SIGINT')
   }

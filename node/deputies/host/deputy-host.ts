@@ -159,6 +159,7 @@ export class DeputyHost {
       await settleWithin(REMOVAL_RESPONSE_MS, this.#remove(user))
       return {}
     }
+    if (request.type === 'logout') return await this.#logOut(user)
     const problem = await this.#sandboxProblem()
     if (request.type === 'use') await this.#removals.get(user)
     const role = roleOf(this.#options.node, user)
@@ -184,6 +185,15 @@ export class DeputyHost {
       return refusal('full', `already runs as many deputies as its owner allows (${this.#config.maxDeputies})`)
     if (request.type === 'offer') return { terms: this.#termsFor(user) }
     return await this.#sync(user, role, request)
+  }
+
+  /** Only the deputy can delete its files, so one that may not run cannot log out. */
+  async #logOut(user: PeerId): Promise<HostResponse> {
+    const deputy = this.#deputies.get(user)
+    const hindrance = deputy && this.#hindrance(user, deputy)
+    if (hindrance !== undefined) return refusal('failed', `cannot run your deputy: ${hindrance}`)
+    await deputy?.logOut()
+    return {}
   }
 
   async #sync(

@@ -143,6 +143,11 @@ export class HostedDeputy {
     })
   }
 
+  /** Has the deputy delete its user's logins. @throws Error with a clause that says why not */
+  async logOut(): Promise<void> {
+    await this.#queue.run(async () => await (await this.#start()).channel.call(ControlPath.logout, {}, CALL_TIMEOUT_MS))
+  }
+
   /** Called every few seconds while it may run. Never rejects: `problem` says what went wrong. */
   async tick(): Promise<void> {
     await Promise.allSettled([this.#watchDisk(), this.#queue.isIdle && this.#queue.run(async () => await this.#step())])

@@ -13,7 +13,7 @@ import type { HostRequest, HostResponse } from '../wire.ts'
 import { askHost, type HostReply } from './host-request.ts'
 import { askOffer, findHost, findOffers } from './hosts.ts'
 import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
-import type { DeputyView, Host, HostOffer } from './schema.ts'
+import type { DeputyView, Host, HostOffer, LoggedOutHost, LoginAnswers } from './schema.ts'
 import { expiryWarnings, lossWarning, lostWork } from './warnings.ts'
 import { OLDEST_RELEASE } from '../../core/release.ts'
 
@@ -25,7 +25,12 @@ const REQUEST_TIMEOUT_MS = 20_000
 const SESSION_TIMEOUT_MS = 90_000
 
 interface Chosen
-  extends Pick<DeputyView, 'host' | 'since' | 'seenAt' | 'terms' | 'usedBytes' | 'report' | 'deletedAt' | 'lost'> {
+  extends Pick<
+    DeputyView,
+    'host' | 'since' | 'seenAt' | 'terms' | 'usedBytes' | 'report' | 'deletedAt' | 'lost' | 'logins'
+  > {
+  /** Set until the host has confirmed that the deputy has no logins. */
+  owesLogout?: boolean
   /** Whether a session may have submitted work since the report. */
   hasNewerWork?: boolean
   /** What was lost when the host deleted the deputy. */
@@ -52,6 +57,10 @@ export class OwnDeputy {
   readonly #removals = new Outbox(() =>
     this.#saved.untold.map((peer) => ({ id: peer, send: async () => await this.#tellFormerHost(peer) }))
   )
+  readonly #logouts = new Outbox(() => {
+    const { deputy } = this.#saved
+    return deputy?.owesLogout === true ? [{ id: 'logout', send: async () => await this.#tellLogout(deputy.host) }] : []
+  })
   #saved: Saved
   #status: Pick<DeputyView, 'state' | 'why'> = { state: 'silent', why: 'has not responded yet' }
   #syncing: Promise<void> | undefined
@@ -70,6 +79,7 @@ export class OwnDeputy {
     // The node may have stopped in the middle of `use` or `remove`.
     if (this.#saved.deputy === undefined) void this.#node.mandates.revoke().catch(() => {})
     this.#removals.start()
+    this.#logouts.start()
     void this.#sync()
   }
 
@@ -77,6 +87,7 @@ export class OwnDeputy {
     this.#closing.abort()
     clearTimeout(this.#timer)
     this.#removals.stop()
+    this.#logouts.stop()
   }
 
   /**
@@ -88,9 +99,11 @@ export class OwnDeputy {
     const askedAt = this.#now()
     if (waitMs > 0) await settleWithin(waitMs, this.#sync())
     if (this.#saved.deputy === undefined) return undefined
-    const { hasNewerWork: _, loss, ...deputy } = this.#saved.deputy
+    const { hasNewerWork: _, owesLogout, loss, ...deputy } = this.#saved.deputy
     const isLate = waitMs > 0 && deputy.seenAt < askedAt && this.#syncing !== undefined
     const warnings = [...(loss === undefined ? [] : [loss]), ...expiryWarnings(deputy.host, deputy.report, this.#now())]
+    if (owesLogout === true)
+      warnings.push(`${deputy.host.name} has not confirmed your logout, and may still have logins`)
     return { ...deputy, ...(isLate ? { state: 'silent', why: 'does not respond' } : this.#status), warnings }
   }
 
@@ -169,9 +182,41 @@ export class OwnDeputy {
     return { host, isDeleted: !this.#saved.untold.includes(host.peer) }
   }
 
+  /** Records which kinds of login the user lets the host have. @throws DeputyError */
+  allowLogins(answers: LoginAnswers): void {
+    const deputy = this.#chosen()
+    this.#save({ ...this.#saved, deputy: { ...deputy, logins: { ...deputy.logins, ...answers } } })
+  }
+
+  /**
+   * Withdraws the user's answers, and has the deputy delete all logins, now or once it can be reached.
+   * @returns its host, and the former hosts that may still have a deputy
+   */
+  async logOut(): Promise<LoggedOutHost[]> {
+    const { deputy } = this.#saved
+    if (deputy !== undefined) this.#save({ ...this.#saved, deputy: { ...deputy, logins: undefined, owesLogout: true } })
+    await settleWithin(REQUEST_TIMEOUT_MS, Promise.all([this.#logouts.flush(), this.#removals.flush()]))
+    const former = this.#saved.untold.map((peer) => {
+      const { friends, members } = this.#node.people.contacts
+      return { peer, name: friends[peer] ?? members?.[peer] ?? peer, isConfirmed: false }
+    })
+    const current = this.#saved.deputy
+    return current === undefined ? former : [{ ...current.host, isConfirmed: current.owesLogout !== true }, ...former]
+  }
+
+  async #tellLogout(host: Host): Promise<void> {
+    const { response } = await this.#ask(host, { type: 'logout' })
+    // Any other refusal means that the host has no deputy of hers.
+    if (response.refusal?.code === 'failed') checkAccepted(host, response)
+    if (this.#saved.deputy?.host.peer === host.peer) this.#update({ owesLogout: false })
+  }
+
   /** Starts the deputy, and returns a connection for the protocol of `--on`. @throws DeputyError */
   async openSession(): Promise<Duplex> {
     const { host } = this.#chosen()
+    // A late logout must not delete the logins of new work.
+    if (this.#chosen().owesLogout === true) await this.#tellLogout(host)
+    await this.#logouts.idle()
     const { response, session } = await this.#askDeputy(host, 'session')
     checkAccepted(host, response)
     const connection = session as Duplex
@@ -194,7 +239,7 @@ export class OwnDeputy {
   }
 
   async #ask(host: Host, request: HostRequest): Promise<HostReply> {
-    const timeoutMs = request.type === 'session' ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS
+    const timeoutMs = ['session', 'logout'].includes(request.type) ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS
     try {
       const limits = { timeoutMs, signal: this.#closing.signal }
       const reply = await askHost(this.#node.peerServices, host.peer, request, limits)

@@ -10,6 +10,22 @@ export type Host = z.infer<typeof HostSchema>
 const LostWorkSchema = NamedWorkSchema.extend({ hasEnded: z.boolean().describe('whether only its result was lost') })
 export type LostWork = z.infer<typeof LostWorkSchema>
 
+export const LoginAnswersSchema = z
+  .strictObject({ bucket: z.boolean(), hub: z.boolean(), registry: z.boolean() })
+  .partial()
+  .describe("whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them")
+export type LoginAnswers = z.infer<typeof LoginAnswersSchema>
+export type LoginKind = keyof LoginAnswers
+
+export const LogoutSchema = z.object({
+  removed: z.boolean(),
+  deputyHosts: z
+    .array(HostSchema.extend({ isConfirmed: z.boolean().describe('if not, the node keeps asking') }))
+    .optional()
+    .describe("the hosts that were asked to delete all logins of the user's deputy")
+})
+export type LoggedOutHost = NonNullable<z.infer<typeof LogoutSchema>['deputyHosts']>[number]
+
 export const DeputySchema = z.object({
   host: HostSchema,
   since: Count.describe('when the user chose this host'),
@@ -18,6 +34,7 @@ export const DeputySchema = z.object({
     .describe('`silent` and `refused` describe the host; the report is then that of `seenAt`'),
   why: z.string().optional().describe('what the host said, or why it cannot be reached'),
   seenAt: Count.describe('when the host last responded'),
+  logins: LoginAnswersSchema.optional(),
   terms: TermsSchema.optional(),
   usedBytes: Count.optional(),
   report: DeputyReportSchema.optional(),

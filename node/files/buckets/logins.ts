@@ -47,6 +47,10 @@ export class BucketLogins {
     this.#logins = stored?.logins ?? []
   }
 
+  get all(): ReadonlyArray<BucketLogin & Location> {
+    return this.#logins
+  }
+
   /** @throws BucketError */
   get({ url, endpoint }: Location): BucketLogin {
     const login = this.#logins.findLast((each) => each.url === url && each.endpoint === (endpoint ?? each.endpoint))
@@ -73,6 +77,12 @@ export class BucketLogins {
   revert(login: BucketLogin): void {
     const replaced = this.#replaced.get(login)
     this.#save(this.#logins.map((each) => replaced?.get(each) ?? each))
+  }
+
+  /** Deletes the logins of all other URLs. */
+  retain(urls: readonly string[]): void {
+    const kept = this.#logins.filter(({ url }) => urls.includes(url))
+    if (kept.length < this.#logins.length) this.#save(kept)
   }
 
   #save(logins: Array<BucketLogin & Location>): void {

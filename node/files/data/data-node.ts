@@ -15,7 +15,7 @@ import type { ResultPins } from './result-pins.ts'
 import { isMounted } from './mounted.ts'
 import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
-import type { BucketLogin } from '../buckets/logins.ts'
+import type { BucketLogin, Location } from '../buckets/logins.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { CacheSchema, DataSchema } from './schema.ts'
 
@@ -24,6 +24,9 @@ export type DataView = z.infer<typeof DataSchema>
 
 /** The size of the cache that holds datasets for other nodes' jobs. */
 export type CacheView = z.infer<typeof CacheSchema>
+
+/** What logins are stored under: `s3://` URLs, the URLs of hubs, and `HOST/REPOSITORY` for images. */
+export type LoginNames = Record<'urls' | 'hubs' | 'repositories', readonly string[]>
 
 /** Part of `SwarmNode`. All methods reject with `DataError`. */
 export interface DataNode {
@@ -56,8 +59,16 @@ export interface DataNode {
   /** Sets the login with which this node's jobs access these `s3://` URLs. */
   useBucketLogin(urls: readonly string[], login: BucketLogin): void
   forgetBucketLogins(): void
+  /** The logins that commands have passed to this node. */
+  logins(): Omit<LoginNames, 'urls'> & { buckets: ReadonlyArray<BucketLogin & Location> }
+  /** Deletes all other logins. */
+  retainLogins(kept: readonly LoginNames[]): void
   /** Pins a URL's file listing, and by default its current endpoint. Rejects with `BucketError`. */
   pinUrl(url: string, endpoint?: string): Promise<Pick<RequestedData, 'endpoint' | 'listing'>>
+}
+
+interface ImageLogins extends Pick<DataNode, 'useLogin'> {
+  logins: { loginRepositories: () => string[]; deleteLogin: (repository: string) => void }
 }
 
 interface PinningParts {
@@ -72,8 +83,8 @@ export function createDataNode(
   library: DataLibrary,
   clock: Clock,
   cache: BlobCache,
-  models: Pick<Models, 'list' | 'describe' | 'useToken'>,
-  images: Pick<DataNode, 'useLogin'>,
+  models: Pick<Models, 'list' | 'describe' | 'useToken' | 'tokens'>,
+  images: ImageLogins,
   buckets: Buckets,
   { pinnedSets, datasetCopies, resultPins, isOverwritten }: PinningParts
 ): DataNode {
@@ -101,6 +112,18 @@ export function createDataNode(
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
     forgetBucketLogins: () => buckets.logins.clear(),
+    logins: () => ({
+      buckets: buckets.logins.all,
+      hubs: models.tokens.servers(),
+      repositories: images.logins.loginRepositories()
+    }),
+    retainLogins(kept) {
+      const others = (kind: keyof LoginNames, stored: string[]): string[] =>
+        stored.filter((name) => !kept.some((names) => names[kind].includes(name)))
+      buckets.logins.retain(kept.flatMap(({ urls }) => urls))
+      for (const hub of others('hubs', models.tokens.servers())) models.tokens.delete(hub)
+      for (const name of others('repositories', images.logins.loginRepositories())) images.logins.deleteLogin(name)
+    },
     async pinUrl(url, endpoint) {
       const location = buckets.locate({ url, endpoint })
       const manifest = await buckets.list(location)

@@ -43,6 +43,15 @@ export class GivenLogins {
     return this.#textOf(repository) !== previous
   }
 
+  repositories(): string[] {
+    return [...this.#inMemory.keys(), ...this.#stored.servers()]
+  }
+
+  delete(repository: string): void {
+    this.#inMemory.delete(repository)
+    this.#stored.delete(repository)
+  }
+
   #textOf(repository: string): string | undefined {
     return this.#inMemory.get(repository) ?? this.#stored.get(repository)
   }

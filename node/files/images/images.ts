@@ -111,6 +111,10 @@ export class Images {
     this.#ownRegistries.useLogin(parseImageName(reference), login)
   }
 
+  get logins(): Pick<OwnRegistries, 'loginRepositories' | 'deleteLogin'> {
+    return this.#ownRegistries
+  }
+
   /** Reopens the image of a job that kept running while this node was down. @throws ImageError file */
   async reopen(root: string, digest: Digest): Promise<ServedBlob> {
     const { list, placed } = (await this.#stored.read(digest)) ?? {}

@@ -60,6 +60,18 @@ export class OwnRegistries {
     if (this.#logins.set(`${host}/${repository}`, login)) this.#clients.get(host)?.forget(repository)
   }
 
+  /** The repositories that have a login, as `HOST/REPOSITORY`. */
+  loginRepositories(): string[] {
+    return this.#logins.repositories()
+  }
+
+  /** Deletes a repository's login, and the authorization that it has earned. */
+  deleteLogin(hostAndRepository: string): void {
+    const [host = '', ...path] = hostAndRepository.split('/')
+    this.#logins.delete(hostAndRepository)
+    this.#clients.get(host)?.forget(path.join('/'))
+  }
+
   /**
    * Whether an image that was just resolved requires a login. This check does not count towards a registry's pull
    * limit.

@@ -8,6 +8,7 @@ import type { Manifest } from '../blob/manifest.ts'
 import { StoredTokens } from '../web/stored-tokens.ts'
 import { parseHubAddress, parsePinned } from './address.ts'
 import { ModelError, ModelErrorCode } from './errors.ts'
+import { filesOf } from './file-list.ts'
 import { HubClient, Repository } from './hub-client.ts'
 import { type KnownModel, readKnownModel } from './known-model.ts'
 import { hubOptions, namedHub, PUBLIC_HUB } from './named-hub.ts'
@@ -49,7 +50,8 @@ export class Models {
   /** The client for leases. It has no token, so that other nodes' jobs cannot read the owner's private models. */
   #leaseClient: HubClient | undefined
   #usesLoginRelay = false
-  readonly #tokens: StoredTokens
+  /** Keyed by hub URL. */
+  readonly tokens: StoredTokens
   /** Clients for this node's own jobs, keyed by hub URL. */
   readonly #clients = new Map<string, HubClient>()
 
@@ -65,7 +67,7 @@ export class Models {
     onWait: (text: string) => void = () => {},
     tokens = new StoredTokens()
   ) {
-    this.#tokens = tokens
+    this.tokens = tokens
     this.#onWait = onWait
     this.#setting = setting
     this.#env = env
@@ -131,11 +133,23 @@ export class Models {
     if (pinned === undefined || this.providerHub === undefined) return false
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_TIMEOUT_MS)])
     const repository = new Repository(this.providerHub, pinned.repository, deadline)
-    const checks = files
-      .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
-      .slice(0, ACCESS_CHECK_FILES)
-      .map(async ({ path }) => await repository.checkAccess(repository.fileUrl(pinned.commit, path)))
-    return (await Promise.allSettled(checks)).every(({ status }) => status === 'fulfilled')
+    return await servesLargest(repository, pinned.commit, files)
+  }
+
+  /** Whether this node's own jobs can download a model, with its token if it has one. False if the hub is silent. */
+  async isReadable(text: string, hub?: string): Promise<boolean> {
+    try {
+      const address = parseHubAddress(text)
+      const repository = this.ownRepository(
+        address.repository,
+        this.hubOf(hub),
+        AbortSignal.timeout(DESCRIBE_TIMEOUT_MS)
+      )
+      const { commit, files } = await filesOf(repository, address.revision)
+      return await servesLargest(repository, commit, files)
+    } catch {
+      return false
+    }
   }
 
   /**
@@ -150,7 +164,7 @@ export class Models {
 
   /** Sets the token with which this node's own jobs read models. */
   useToken(token: string, requestedHub?: string): void {
-    this.#tokens.set(this.hubOf(requestedHub) ?? PUBLIC_HUB, token)
+    this.tokens.set(this.hubOf(requestedHub) ?? PUBLIC_HUB, token)
   }
 
   close(): void {
@@ -164,12 +178,24 @@ export class Models {
       this.#clients.get(hub) ??
       new HubClient(hub, {
         ...asModelError(() => hubOptions(this.#env)),
-        token: () => this.#tokens.get(hub),
+        token: () => this.tokens.get(hub),
         onWait: this.#onWait
       })
     this.#clients.set(hub, client)
     return client
   }
+}
+
+async function servesLargest(
+  repository: Repository,
+  commit: string,
+  files: ReadonlyArray<{ path: string; sizeBytes: number | undefined }>
+): Promise<boolean> {
+  const checks = files
+    .toSorted((a, b) => (b.sizeBytes ?? 0) - (a.sizeBytes ?? 0))
+    .slice(0, ACCESS_CHECK_FILES)
+    .map(async ({ path }) => await repository.checkAccess(repository.fileUrl(commit, path)))
+  return (await Promise.allSettled(checks)).every(({ status }) => status === 'fulfilled')
 }
 
 function asModelError<T>(read: () => T): T {

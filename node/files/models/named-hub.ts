@@ -37,8 +37,8 @@ export function hubOptions(env: NodeJS.ProcessEnv): HubOptions {
 }
 
 /**
- * The user's token for gated and private models, from the same locations as Hugging Face's client. It stays on the
- * user's own node, and is sent only to its hub, never to a provider. Undefined if the user has none, or has disabled
+ * The user's token for gated and private models, from the same locations as Hugging Face's client. The node that
+ * manages the work sends it only to its hub, never to a provider. Undefined if the user has none, or has disabled
  * implicit token use.
  */
 export function personalToken(env: NodeJS.ProcessEnv): string | undefined {

@@ -31,6 +31,10 @@ export class StoredTokens {
     return true
   }
 
+  servers(): string[] {
+    return [...this.#tokens.keys()]
+  }
+
   delete(server: string): void {
     if (this.#tokens.delete(server)) this.#save()
   }

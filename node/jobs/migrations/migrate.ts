@@ -1,5 +1,6 @@
 /** Converts a data directory of any release to today's shapes, before a starting node reads it. */
 import { completeTrail } from './audit.ts'
+import { wakeDeputies } from './deputies.ts'
 import { convertHistory } from './history.ts'
 import { convertJournal } from './journal.ts'
 import type { Migration, Step } from './migration.ts'
@@ -20,6 +21,7 @@ const MIGRATIONS: ReadonlyArray<{ version: number; steps: readonly Step[] }> = [
       convertTokens,
       convertWorkloads,
       convertKeptResults,
+      wakeDeputies,
       removeUnmarkedLogins
     ]
   }

@@ -26,6 +26,7 @@ import { closeInOrder, closeParts } from './closing/closing.ts'
 import type { NodeParts } from './parts.ts'
 import { Bills } from '../bills/bills.ts'
 import { reputationView } from '../receipts/reputation-view.ts'
+import { sourcesInUse } from './sources.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 import { recoveryWarnings } from '../../core/state/recoveries.ts'
@@ -212,6 +213,10 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       return idle === undefined ? [] : [{ job, idle }]
     })
     return { nowAt, status, usage: this.provider.usage(), jobs, idle, hosted, missed, wallet: this.wallet.warnings }
+  }
+
+  async sourcesInUse(): Promise<Job.JobSources[]> {
+    return await sourcesInUse(this.jobs(), this.parts.files, this.parts.clock.wallMs())
   }
 
   peers() {

@@ -14,6 +14,7 @@ export function addDeputyCommands(program: Command): void {
     .runs(load, 'useHost')
     .argument('<HOST>', "a machine's name or peer ID")
     .option('-y, --yes', "agree without a prompt to what the host's owner can read and do")
+    .option('--logins', 'give the host your bucket keys, hub token and registry logins for work that needs them')
   add('remove', "revoke your deputy's key, and delete it with its work and results")
     .runs(load, 'removeDeputy')
     .option('-y, --yes', 'remove it even if work is unfinished, or results are uncollected')

@@ -54,8 +54,8 @@ export async function listHosts(invocation: Invocation<object>): Promise<void> {
   )
 }
 
-export async function useHost(invocation: Confirmed): Promise<void> {
-  const { args, output } = invocation
+export async function useHost(invocation: Invocation<{ yes?: true; logins?: true }>): Promise<void> {
+  const { args, flags, output } = invocation
   const client = await connectToNetwork(invocation)
   const { hosts } = await responseJson(client.deputy.hosts.$get({ query: { host: args[0] ?? '' } }))
   const { peer, terms, why = '', ...offer } = hosts[0] as HostOffer
@@ -65,13 +65,18 @@ export async function useHost(invocation: Confirmed): Promise<void> {
   // With another host, the node refuses below.
   if (current === undefined) {
     output.err.line(`${name} (${shortPeer(peer)}) will manage your detached work.`)
-    output.err.line('Its owner can read its code, data, variables, logins and results, and the names of your friends.')
+    output.err.line('Its owner can read its code, data, variables and results, and the names of your friends.')
     output.err.line('They can run jobs in your name until you remove the deputy, but cannot spend your money.')
     await confirm(invocation, 'Continue?', 'nothing was handed over')
   }
-  const { deputy } = await responseJson(client.deputy.$put({ json: { host: peer } }))
+  let { deputy } = await responseJson(client.deputy.$put({ json: { host: peer } }))
+  if (flags.logins === true) {
+    const json = { bucket: true, hub: true, registry: true }
+    deputy = (await responseJson(client.deputy.logins.$put({ json }))).deputy
+  }
   if (output.json) return printJson(output, { deputy })
   output.err.line(`your deputy is on ${name}; work that you submit with --detach continues while this machine is off`)
+  if (flags.logins === true) output.err.line(`${name} gets the logins that your work needs, until that work ends`)
   output.err.line(`it has ${bytes(terms.quotaBytes)} of disk, and keeps results for ${KEEP_DAYS} days`)
 }
 

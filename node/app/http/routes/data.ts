@@ -18,7 +18,7 @@ import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
 
-export function dataRoutes({ node }: ApiContext) {
+export function dataRoutes({ node, deputy }: ApiContext) {
   return new Hono()
     .get('/', async (c) => c.json(await node.data.list()))
     .post('/', accept('json', DataAddSchema), async (c) => {
@@ -57,9 +57,10 @@ export function dataRoutes({ node }: ApiContext) {
       node.data.useBucketLogin(urls, login)
       return c.json({ kept: true })
     })
-    .delete('/buckets/login', (c) => {
+    .delete('/buckets/login', async (c) => {
       node.data.forgetBucketLogins()
-      return c.json({ removed: true })
+      const hosts = await deputy.logOut()
+      return c.json({ removed: true, ...(hosts.length > 0 && { deputyHosts: hosts }) })
     })
     .delete('/:name', accept('param', DataParam), async (c) => {
       await node.data.remove(c.req.valid('param').name)

@@ -1,7 +1,7 @@
 /** Routes under `/v1/deputy`: the node that manages this user's detached work on another machine. */
 import { Hono } from 'hono'
 import { REPORT_WAIT_MS } from '../../../deputies/list.ts'
-import { DeputyQuery, HostsQuery, UseDeputySchema } from '../../../deputies/own/schema.ts'
+import { DeputyQuery, HostsQuery, LoginAnswersSchema, UseDeputySchema } from '../../../deputies/own/schema.ts'
 import { reportedRows } from '../../../deputies/reported-rows.ts'
 import { DeputyRowsQuery, HandoverSchema } from '../../schema/deputy.ts'
 import type { ApiContext } from '../context.ts'
@@ -17,6 +17,10 @@ export function deputyRoutes({ deputy }: ApiContext) {
       return c.json({ deputy: await deputy.view() })
     })
     .delete('/', async (c) => c.json(await deputy.remove()))
+    .put('/logins', accept('json', LoginAnswersSchema), async (c) => {
+      deputy.allowLogins(c.req.valid('json'))
+      return c.json({ deputy: await deputy.view() })
+    })
     .get('/jobs', accept('query', DeputyRowsQuery), async (c) => {
       const { state: states, ...filters } = c.req.valid('query')
       const view = await deputy.view(REPORT_WAIT_MS)
