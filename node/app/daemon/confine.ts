@@ -16,6 +16,7 @@ import { checkNotRestoring } from '../../core/disk/restored.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { CODE_FOLDER, COPY, INSTALLED_IN, ROOT } from '../../core/installation.ts'
+import { checkNetworkNotLost } from '../../core/networks/networks.ts'
 import { FIRST_START, firstStartAt } from '../../core/offering/lifetime.ts'
 import { holderOf } from '../../core/store/holder.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
@@ -79,6 +80,8 @@ export async function execMonitor(loaded: LoadedConfig, socket: string, env: Nod
  * stays unconfined, with the reason.
  */
 export async function confineIfPossible(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<string> {
+  // Confinement lasts, so a private network whose secret is lost must not be taken for a public one.
+  checkNetworkNotLost(loaded.config.dataDir, loaded.config.network)
   const problem = await tryConfined(loaded.config, env)
   if (problem !== undefined) return problem
   try {

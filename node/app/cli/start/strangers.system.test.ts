@@ -1,9 +1,10 @@
 /** With default settings, a stranger's job runs on a confined node, or not at all. */
-import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { defaultDataDir } from '../../../core/config/paths.ts'
+import { hasRootSettings } from '../../../core/config/root-settings.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { findEnvironment } from '../../../lease/environment/environment.ts'
 import { unavailableReason } from '../../../machine/privileged/_lab.ts'
@@ -143,3 +144,12 @@ for (const [when, setUp] of [
     t.true(provider.hasRoot())
     t.is((await provider.status()).provider.strangersRefused, undefined)
   })
+
+it(`${NEEDS} a node that has lost its private network's secret is not confined for that`, async (t) => {
+  const provider = machineOf(t, { SWARM_ALLOW: 'everyone' })
+  await provider.ok('network new lab')
+  await provider.ok('stop')
+  for (const name of ['networks.json', 'last-good']) rmSync(join(provider.dataDir, name), { recursive: true })
+  t.regex((await provider.swarm('start --detach')).stderr, /the secret of the network lab is missing/)
+  t.false(hasRootSettings(provider.dataDir))
+})
