@@ -10157,6 +10157,15 @@ export namespace swarm {
         /** MemberRecord role. */
         role: string;
 
+        /** MemberRecord appointment. */
+        appointment?: (string|null);
+
+        /** MemberRecord sequence. */
+        sequence?: (number|null);
+
+        /** MemberRecord discarded. */
+        discarded: Uint8Array[];
+
         /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link swarm.MemberRecord.verify|verify} messages.
          * @param message MemberRecord message or plain object to encode
@@ -10236,6 +10245,15 @@ export namespace swarm {
 
             /** MemberRecord role */
             role?: (string|null);
+
+            /** MemberRecord appointment */
+            appointment?: (string|null);
+
+            /** MemberRecord sequence */
+            sequence?: (number|null);
+
+            /** MemberRecord discarded */
+            discarded?: (Uint8Array[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

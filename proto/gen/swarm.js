@@ -19353,6 +19353,7 @@ this.admins = [];
 this.kept = [];
 this.keys = [];
 this.overrides = [];
+this.discarded = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -19373,6 +19374,23 @@ MemberRecord.prototype.overrides = $util.emptyArray;
 MemberRecord.prototype.endsAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 MemberRecord.prototype.label = "";
 MemberRecord.prototype.role = "";
+MemberRecord.prototype.appointment = null;
+MemberRecord.prototype.sequence = null;
+MemberRecord.prototype.discarded = $util.emptyArray;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(MemberRecord.prototype, "_appointment", {
+get: $util.oneOfGetter($oneOfFields = ["appointment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(MemberRecord.prototype, "_sequence", {
+get: $util.oneOfGetter($oneOfFields = ["sequence"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 MemberRecord.encode = function (message, writer, _depth) {
 if (!writer)
@@ -19413,6 +19431,13 @@ if (message.label != null && $Object.hasOwnProperty.call(message, "label") && me
 writer.uint32(106).string(message.label);
 if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== "")
 writer.uint32(114).string(message.role);
+if (message.appointment != null && $Object.hasOwnProperty.call(message, "appointment"))
+writer.uint32(122).string(message.appointment);
+if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence"))
+writer.uint32(128).uint32(message.sequence);
+if (message.discarded != null && message.discarded.length)
+for (let i = 0; i < message.discarded.length; ++i)
+writer.uint32(138).bytes(message.discarded[i]);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -19568,6 +19593,28 @@ else
 delete message.role;
 continue;
 }
+case 15: {
+if (wireType !== 2)
+break;
+message.appointment = reader.stringVerify();
+message._appointment = "appointment";
+continue;
+}
+case 16: {
+if (wireType !== 0)
+break;
+message.sequence = reader.uint32();
+message._sequence = "sequence";
+continue;
+}
+case 17: {
+if (wireType !== 2)
+break;
+if (!(message.discarded && message.discarded.length))
+message.discarded = [];
+message.discarded.push(reader.bytes());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -19598,6 +19645,7 @@ object.admins = [];
 object.kept = [];
 object.keys = [];
 object.overrides = [];
+object.discarded = [];
 }
 if (options.defaults) {
 object.kind = "";
@@ -19669,6 +19717,15 @@ if (message.label != null && $Object.hasOwnProperty.call(message, "label"))
 object.label = message.label;
 if (message.role != null && $Object.hasOwnProperty.call(message, "role"))
 object.role = message.role;
+if (message.appointment != null && $Object.hasOwnProperty.call(message, "appointment"))
+object.appointment = message.appointment;
+if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence"))
+object.sequence = message.sequence;
+if (message.discarded && message.discarded.length) {
+object.discarded = $Array(message.discarded.length);
+for (let j = 0; j < message.discarded.length; ++j)
+object.discarded[j] = options.bytes === $String ? $util.base64.encode(message.discarded[j], 0, message.discarded[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.discarded[j]) : message.discarded[j];
+}
 return object;
 };
 

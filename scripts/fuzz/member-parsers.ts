@@ -13,6 +13,7 @@ import {
   admit,
   appoint,
   copyOf,
+  dismiss,
   invite,
   KEYS,
   keyOf,
@@ -28,7 +29,7 @@ import type { Parser } from './fuzz.ts'
 
 /** Enough to expose quadratic run time. A frame of the full size takes longer. */
 const FRAME_BYTES = 64 * 1024
-const KINDS = ['charter', 'invite', 'admit', 'remove', 'ticket', 'revoke']
+const KINDS = ['charter', 'appoint', 'dismiss', 'invite', 'admit', 'remove', 'ticket', 'revoke']
 
 const anna = keyOf('anna')
 const { peer } = keyOf('ben')
@@ -42,7 +43,8 @@ const records = [
   remove(later, anna, 'ben', [peer]),
   invite(later, anna, keyOf('second invitation').peer, 'ben'),
   publish(later, anna, { kind: 'revoke', label: 'ci', madeAt: NOW }),
-  appoint(later, [keyOf('carl')])
+  appoint(later, keyOf('carl')),
+  dismiss(later, anna)
 ].map(({ bytes }) => bytes)
 const { bytes: ticket } = signRecord(
   { kind: 'ticket', label: 'ci', key: peer, role: 'runner', madeAt: NOW, endsAt: NOW + 1 },

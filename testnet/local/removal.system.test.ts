@@ -71,10 +71,10 @@ function admitAll(nodes: readonly NodePlan[]): void {
   for (const { dataDir, env } of nodes) saveNetworkSecret(dataDir, env['SWARM_NETWORK'] ?? '', { id, addresses: [] })
   const admin = identityOf(nodes[PEOPLE.indexOf('anna')] as NodePlan)
   const madeAt = Date.now()
-  list.merge([signRecord(draftCharter(list, { admins: [admin.peer], madeAt }), recoveryKey, list.keys)])
+  list.merge([signRecord(draftCharter([admin.peer], madeAt), recoveryKey, list.keys)])
   for (const node of nodes) {
     const member = { key: identityOf(node).peer, name: PEOPLE[node.index] ?? '', invitation: '', madeAt }
-    list.merge([signRecord(draftAdmit(list, member), admin, list.keys)])
+    list.merge([signRecord(draftAdmit(list, admin.peer, member), admin, list.keys)])
   }
   for (const { dataDir } of nodes) saveMemberList(dataDir, list)
 }

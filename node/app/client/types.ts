@@ -4335,7 +4335,7 @@ export interface Operations {
         machine: string
         reason: 'unreachable' | 'outdated'
       }>
-      /** the decisions of a dropped admin that stay valid */
+      /** the decisions of a dropped admin that stay valid, the latest first */
       kept: Array<{
         action: 'admitted' | 'removed'
         name: string
@@ -5745,7 +5745,7 @@ export interface Operations {
   /** List who admitted and removed whom in a managed network */
   'GET /v1/audit/members': {
     answer: {
-      /** the oldest first, by the admins' clocks */
+      /** each comes after those that its admin knew of */
       decisions: Array<{
         action: 'admitted' | 'removed'
         name: string

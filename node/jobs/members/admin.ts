@@ -1,7 +1,13 @@
 /** What admins and the holder of the recovery key do in a managed network. */
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { draftAdmit, draftCharter, draftInvite, draftRemove } from '../../../protocol/network/members/drafts.ts'
+import {
+  draftAdmit,
+  draftAppoint,
+  draftDismiss,
+  draftInvite,
+  draftRemove
+} from '../../../protocol/network/members/drafts.ts'
 import { MemberList } from '../../../protocol/network/members/list.ts'
 import {
   type Admit,
@@ -79,14 +85,17 @@ export class MemberAdmin {
     if (expiresAt <= now()) throw new MembersError('expiresAt: use a time in the future, in ms since 1970')
     const seed = randomBytes(INVITATION_SEED_BYTES)
     const invite = { key: keyOfSeed(seed).peer, name: nameKey(name), endsAt: expiresAt, madeAt: now() }
-    managed.publish(draftInvite(list, invite))
+    managed.publish(draftInvite(list, p2p.self, invite))
     const addresses = bootstrapAddresses({ addrs: p2p.addrs(), joinAddresses: p2p.joinAddresses() })
     return encodeNetworkInvitation({ name: network, id: list.keys.id, credential: { seed }, addresses })
   }
 
-  /** Removes a person with her machines and invitations, or one machine. Repeating it asks for confirmations again. */
+  /**
+   * Removes a person with her machines and invitations, or one machine. It signs a record even if they are removed
+   * already: the earlier removal may be undone or discarded, or has been by an admin whom this node has not heard from.
+   */
   async remove(who: string): Promise<MembersChanged> {
-    const { managed, now } = this.#options
+    const { managed, p2p, now } = this.#options
     const list = this.#listOfAdmin()
     const { roll } = list
     const subject = subjectOf(roll, who)
@@ -99,33 +108,31 @@ export class MemberAdmin {
     const invitations = roll.openInvites(now()).filter(({ body }) => body.name === name).length
     // A peer ID may also be that of a machine with a join token, or of a member that this node has not heard of.
     const keys = 'peer' in subject ? [subject.peer] : peers
-    const isRemoved =
-      'peer' in subject ? roll.removalsAgainst(subject.peer).length > 0 : peers.length + invitations === 0
-    if (!isRemoved) managed.publish(draftRemove(list, { name, keys: keys.slice(0, MAX_LISTED), madeAt: now() }))
-    const report = await this.#report(isRemoved ? [] : keys, invitations)
+    const ending = keys.filter((peer) => roll.removalsAgainst(peer).length === 0)
+    managed.publish(draftRemove(list, p2p.self, { name, keys: keys.slice(0, MAX_LISTED), madeAt: now() }))
+    const report = await this.#report(ending, invitations)
     const isInvited = list.roll.openInvites(now()).some(({ body }) => body.name === name)
     if (isInvited || machinesOf(list.roll, subject).length > 0) throw overtakenError(`${who} is not removed`)
     return report
   }
 
-  /** Admits again the machines that a person's latest removal ended, or one machine. */
+  /** Admits again the machines that a person's removal ended, or one machine. */
   async restore(who: string): Promise<MembersChanged> {
-    const { managed, now } = this.#options
+    const { managed, p2p, now } = this.#options
     const list = this.#listOfAdmin()
     const { roll } = list
     const subject = subjectOf(roll, who)
-    const removed = [...roll.admits.keys()].filter(
-      (peer) =>
-        !roll.members.has(peer) && ('peer' in subject ? peer === subject.peer : personOf(roll, peer) === subject.name)
-    )
-    // A machine that an earlier removal ended too, such as a stolen laptop, stays out.
-    const latest = roll.removals.find((removal) => removed.some((peer) => roll.removalsAgainst(peer).includes(removal)))
-    const peers = removed.filter(
-      (peer) => 'peer' in subject || roll.removalsAgainst(peer).every((each) => each === latest)
-    )
-    if (peers.length === 0)
+    const removed = admittedOf(roll, subject).filter((peer) => !roll.members.has(peer))
+    const peers =
+      'name' in subject ? roll.returningWith(subject.name).filter((peer) => removed.includes(peer)) : removed
+    if (removed.length === 0)
       throw new MembersError(`no removed machine of ${who} can return this way; invite it: swarm network invite NAME`)
-    const admitOf = (key: PeerId) => draftAdmit(list, { key, name: personOf(roll, key), invitation: '', madeAt: now() })
+    if (peers.length === 0)
+      throw new MembersError(
+        `the machines of ${who} were removed singly or earlier, so each returns only by its ID; see \`swarm network members --all\`, and run: swarm network remove PEER --undo`
+      )
+    const admitOf = (key: PeerId) =>
+      draftAdmit(list, p2p.self, { key, name: personOf(roll, key), invitation: '', madeAt: now() })
     managed.publish(...peers.map(admitOf))
     const report = await this.#report(peers, 0)
     if (!peers.every((peer) => list.roll.members.has(peer))) throw overtakenError(`${who} is still removed`)
@@ -145,31 +152,35 @@ export class MemberAdmin {
     const { roll } = list
     const subject = subjectOf(roll, who)
     const isSelf = 'peer' in subject ? subject.peer === p2p.self : subject.name === personOf(roll, p2p.self)
-    const named = isSelf && !roll.members.has(p2p.self) ? [p2p.self] : machinesOf(roll, subject)
-    const current = [...roll.members.values()].filter((member) => member.isAdmin).map(({ peer }) => peer)
+    const appointable = isSelf && !roll.members.has(p2p.self) ? [p2p.self] : machinesOf(roll, subject)
+    // A machine that is no admin here is dismissed too, since the key may have appointed it on another node.
+    const dismissible = 'peer' in subject ? [subject.peer] : admittedOf(roll, subject)
+    const named = isAdmin ? appointable : dismissible
+    const current = [...roll.admins.peers]
     const changed = named.filter((peer) => current.includes(peer) !== isAdmin)
     if (named.length === 0) throw new MembersError(`${who} has no machine in ${network}; see \`swarm network members\``)
-    const admins = isAdmin ? [...current, ...changed] : current.filter((peer) => !changed.includes(peer))
-    if (admins.length === 0)
+    if (!isAdmin && changed.length > 0 && changed.length === current.length)
       throw new MembersError(
         `${network} would have no admin; first appoint another: swarm network admin add NAME --key FILE`
       )
-    if (admins.length > MAX_ADMINS) throw new MembersError(`at most ${MAX_ADMINS} machines can be admins`)
-    const decisions = [...[...roll.admits.values()].flat(), ...roll.removals].filter(
-      ({ body }) => !isAdmin && changed.includes(body.by)
-    )
+    if (isAdmin && current.length + changed.length > MAX_ADMINS)
+      throw new MembersError(`at most ${MAX_ADMINS} machines can be admins`)
+    const decisions = roll.decisions.filter(({ body }) => !isAdmin && named.includes(body.by))
     // An admin's own admission stays, or she could neither be named nor removed afterwards.
     const isDiscarded = ({ body }: SignedRecord<Admit | Remove>): boolean =>
-      body.madeAt >= discardSince && !(body.kind === 'admit' && admins.concat(changed).includes(body.key))
+      body.madeAt >= discardSince && !(body.kind === 'admit' && current.concat(named).includes(body.key))
     const describe = ({ body }: SignedRecord<Admit | Remove>): AdminsChanged['kept'][number] => ({
       action: body.kind === 'admit' ? 'admitted' : 'removed',
       name: body.name || (body.kind === 'remove' ? body.keys.map((peer) => personOf(roll, peer)).join(', ') : ''),
       at: body.madeAt
     })
-    const charter = signRecord(draftCharter(list, { admins, madeAt: now() }, isDiscarded), key, list.keys)
+    const drafts = isAdmin
+      ? changed.map((peer) => draftAppoint(list, { key: peer, madeAt: now() }))
+      : named.map((peer) => draftDismiss(list, { key: peer, madeAt: now() }, isDiscarded))
+    const records = drafts.map((draft) => signRecord(draft, key, list.keys))
     const { members: next } = new MemberList(
       list.keys,
-      [charter, ...list.share(true).records].map(({ bytes }) => bytes)
+      [...records, ...list.share(true).records].map(({ bytes }) => bytes)
     ).roll
     const missingIn = (others: Roll['members'], all: Roll['members']): ChangedMachine[] =>
       [...all.keys()].filter((peer) => !others.has(peer)).map((peer) => this.#describe(peer))
@@ -183,9 +194,10 @@ export class MemberAdmin {
       const machines = changed.map((peer) => this.#describe(peer))
       return { machines, invitations: 0, confirmed: 0, unconfirmed: [], ...consequences }
     }
-    if (changed.length > 0) gate.add([charter])
+    gate.add(records)
     const report = await this.#report(changed, 0)
-    if (named.some((peer) => (list.roll.members.get(peer)?.isAdmin === true) !== isAdmin))
+    const affected = isAdmin ? named : machinesOf(list.roll, subject)
+    if (affected.some((peer) => list.roll.admins.peers.has(peer) !== isAdmin))
       throw overtakenError('the admins are not as you asked')
     return { ...report, ...consequences }
   }
@@ -196,8 +208,9 @@ export class MemberAdmin {
     const members = [...list.roll.members.values()]
     if (list.roll.members.get(p2p.self)?.isAdmin === true) return list
     const admins = [...new Set(members.filter(({ isAdmin }) => isAdmin).map(({ name }) => name))].join(', ')
+    const ask = admins === '' ? '' : `ask ${admins}, or `
     throw new MembersError(
-      `this machine is no admin of ${network}; ask ${admins}, or appoint it with the recovery key: swarm network admin add NAME --key FILE`
+      `this machine is no admin of ${network}; ${ask}appoint it with the recovery key: swarm network admin add NAME --key FILE`
     )
   }
 
@@ -236,4 +249,10 @@ function subjectOf(roll: Roll, who: string): Subject {
 function machinesOf(roll: Roll, subject: Subject): PeerId[] {
   if ('name' in subject) return roll.machinesOf(subject.name).map(({ peer }) => peer)
   return roll.members.has(subject.peer) ? [subject.peer] : []
+}
+
+/** Also has the machines that are no members any more. */
+function admittedOf(roll: Roll, subject: Subject): PeerId[] {
+  const admitted = [...roll.admits.keys()]
+  return admitted.filter((peer) => ('peer' in subject ? peer === subject.peer : personOf(roll, peer) === subject.name))
 }

@@ -7,17 +7,14 @@ import type { MemberDecision } from './schema.ts'
 export function memberDecisions(roll: Roll): MemberDecision[] {
   const admits = [...roll.admits.values()].flat()
   const signer = ({ by, madeAt }: { by: string; madeAt: number }) => ({ at: madeAt, by, byName: personOf(roll, by) })
-  const admissions = admits.map(
-    ({ body }): MemberDecision => ({ action: 'admitted', name: body.name, machines: [body.key], ...signer(body) })
-  )
   // A removal can name a person, and so end machines that it does not list.
   const endings = admits.flatMap((admit) => roll.endingOf(admit).map(({ id }) => ({ id, admit })))
   const endedBy = Map.groupBy(endings, ({ id }) => id)
-  const removals = roll.removals.map(({ id, body }): MemberDecision => {
+  return roll.decisions.toReversed().map(({ id, body }): MemberDecision => {
+    if (body.kind === 'admit') return { action: 'admitted', name: body.name, machines: [body.key], ...signer(body) }
     const ended = (endedBy.get(id) ?? []).map(({ admit }) => admit.body)
     const invite = body.keys.map((key) => roll.invites.get(key)).find((each) => each !== undefined)
     const name = body.name || (ended[0]?.name ?? invite?.body.name ?? '')
     return { action: 'removed', name, machines: [...new Set(ended.map(({ key }) => key))], ...signer(body) }
   })
-  return [...admissions, ...removals].sort((a, b) => a.at - b.at)
 }

@@ -8,6 +8,7 @@ import type { Access, Refusal } from '../../../protocol/network/members/access.t
 import type { MemberList } from '../../../protocol/network/members/list.ts'
 import {
   type Draft,
+  MAX_OVERRIDES,
   type NetworkId,
   type RecordBody,
   type Signer,
@@ -165,6 +166,10 @@ export class ManagedNetwork {
   }
 
   #publishOn(gate: MemberGate, drafts: Array<Draft<RecordBody>>): void {
+    if (drafts.some((draft) => 'overrides' in draft && draft.overrides.length > MAX_OVERRIDES))
+      throw new MembersError(
+        `this name or machine was removed more than ${MAX_OVERRIDES} times, and cannot return; invite the person under another name`
+      )
     const records = drafts.map((draft) => signRecord(draft, this.#options.identity, gate.list.keys))
     gate.add(records)
     if (records.every(({ id }) => gate.list.get(id) !== undefined)) return

@@ -62,12 +62,12 @@ const MemberDecisionSchema = DecisionSchema.extend({
 })
 
 export const MemberDecisionsSchema = z.object({
-  decisions: z.array(MemberDecisionSchema).describe("the oldest first, by the admins' clocks"),
+  decisions: z.array(MemberDecisionSchema).describe('each comes after those that its admin knew of'),
   mayBeOutdated: MayBeOutdated
 })
 
 export const AdminsChangedSchema = MembersChangedSchema.extend({
-  kept: z.array(DecisionSchema).describe('the decisions of a dropped admin that stay valid'),
+  kept: z.array(DecisionSchema).describe('the decisions of a dropped admin that stay valid, the latest first'),
   discarded: z.array(DecisionSchema),
   returning: z.array(ChangedMachineSchema).describe('removed machines that become members again'),
   leaving: z.array(ChangedMachineSchema).describe('members whose admission is discarded')

@@ -120,9 +120,10 @@ export class Upgrade {
         `${joined.name} joined with a token, so it cannot become a member; give it a new token afterwards`
       )
     const list = new MemberList(networkKeysOf(id, verify))
-    list.merge([signRecord(draftCharter(list, { admins: [identity.peer], madeAt: now() }), key, list.keys)])
+    list.merge([signRecord(draftCharter([identity.peer], now()), key, list.keys)])
     const admits = [{ peer: identity.peer, name }, ...members.filter(({ peer }) => peer !== identity.peer)].map(
-      (member) => draftAdmit(list, { key: member.peer, name: nameKey(member.name), invitation: '', madeAt: now() })
+      (member) =>
+        draftAdmit(list, identity.peer, { key: member.peer, name: nameKey(member.name), invitation: '', madeAt: now() })
     )
     list.merge(admits.map((admit) => signRecord(admit, identity, list.keys)))
     if (isNew) await managed.manage(list)

@@ -9,7 +9,16 @@ import { People } from './people.ts'
 
 /** @param persons the person of each machine */
 function networkOf(id: string, persons: Record<string, string>) {
-  const common = { kind: 'admit' as const, by: 'admin', madeAt: 0, version: 1, invitation: '', overrides: [] }
+  const common = {
+    kind: 'admit' as const,
+    by: 'admin',
+    madeAt: 0,
+    version: 1,
+    appointment: '',
+    sequence: 1,
+    invitation: '',
+    overrides: []
+  }
   const records = Object.entries(persons).map(
     ([key, name]): SignedRecord => ({ id: key, bytes: new Uint8Array(), body: { ...common, key, name } })
   )

@@ -123,7 +123,7 @@ test.serial('a dialer that sends no hello is cut off', async (t) => {
   t.true(isSecured)
 })
 
-test.serial('two lists that each lack several pages become equal, also under a new charter', async (t) => {
+test.serial('two lists that each lack several pages become equal, also with a new admin', async (t) => {
   const one = createIdentity()
   const other = createIdentity()
   const ben = keyOf('ben')
@@ -132,7 +132,7 @@ test.serial('two lists that each lack several pages become equal, also under a n
   const history = historyOf(anna, { joined: 1.5 * PAGE_RECORDS, left: PAGE_RECORDS })
   dialers.merge(history.filter((_, index) => index % 2 === 0))
   listeners.merge(history.filter((_, index) => index % 2 === 1))
-  appoint(listeners, [anna, ben])
+  appoint(listeners, ben)
   const dialer = await start(t, one, dialers)
   await dialer.libp2p.dial(addressOf(await start(t, other, listeners)))
   const isComplete = (list: MemberList): boolean => history.every(({ id }) => list.get(id) !== undefined)

@@ -4,13 +4,14 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
   type Access,
   accessOf,
+  authorityFor,
   type Credential,
   evidenceFor,
   type Proof,
   type Refusal,
   verifyProof
 } from '../../../protocol/network/members/access.ts'
-import { draftAdmit } from '../../../protocol/network/members/drafts.ts'
+import { draftAdmit, mergeAndRenew } from '../../../protocol/network/members/drafts.ts'
 import type { MemberList } from '../../../protocol/network/members/list.ts'
 import { type Signer, type SignedRecord, signRecord } from '../../../protocol/network/members/records.ts'
 import type { OwnCredential } from '../../core/networks/networks.ts'
@@ -18,7 +19,7 @@ import { RecentMap } from '../../core/recent-map.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmLibp2p } from '../p2p/swarm-libp2p.ts'
 import { ListExchange, type SyncResult } from './exchange.ts'
-import { type Hello, type Judge, MEMBER_NOISE, memberEncrypter, onlyListed } from './handshake.ts'
+import { fitInHello, type Hello, type Judge, MEMBER_NOISE, memberEncrypter, onlyListed } from './handshake.ts'
 import { proofOf } from './keys.ts'
 
 /** Pool providers and CI runners get a new peer ID at each start. */
@@ -106,10 +107,11 @@ export class MemberGate implements Judge {
 
   /** Merges records, passes the new ones on, and then disconnects the peers that lost their access. */
   add(records: readonly SignedRecord[]): void {
-    const previousMembers = this.list.roll.members
-    const added = this.list.merge(records)
+    const { list, self, now } = this.#options
+    const before = list.roll
+    const added = mergeAndRenew(list, records, self, now())
     if (added.length === 0) return
-    this.#noteShutOut(previousMembers.keys())
+    this.#noteShutOut(before.members.keys())
     this.#options.onChange(added)
     void this.#passOnAndDisconnect(added)
   }
@@ -122,12 +124,12 @@ export class MemberGate implements Judge {
   helloFor(peer: PeerId, theirs?: Hello): Hello {
     const { list } = this
     const { peer: self } = this.#options.self
-    const isCharterKnown = list.decode(theirs?.records ?? []).some(({ id }) => id === list.charter?.id)
-    const charter = list.charter === undefined || isCharterKnown ? [] : [list.charter]
-    const evidence = [self, peer].flatMap((each) => evidenceFor(list.roll, each, this.#credentialOf(each)))
     // A listener tells an outsider nothing.
-    const isOutsider = theirs !== undefined && this.accessOf(peer) === 'unknown'
-    return { ...this.#ownProof, records: isOutsider ? [] : [...charter, ...evidence].map(({ bytes }) => bytes) }
+    if (theirs !== undefined && this.accessOf(peer) === 'unknown') return { ...this.#ownProof, records: [] }
+    const evidence = [self, peer].flatMap((each) => evidenceFor(list.roll, each, this.#credentialOf(each)))
+    const known = new Set(list.decode(theirs?.records ?? []).map(({ id }) => id))
+    const authority = authorityFor(list.roll, [self, peer, ...evidence.map(({ body }) => body.by)])
+    return { ...this.#ownProof, records: fitInHello([...evidence, ...authority.filter(({ id }) => !known.has(id))]) }
   }
 
   judge(peer: PeerId, hello: Hello): Refusal | undefined {
@@ -153,7 +155,7 @@ export class MemberGate implements Judge {
   #redeem(peer: PeerId, { invite: { body } }: Extract<Access, { role: 'newcomer' }>): void {
     const { self, now, mayAdmit } = this.#options
     if (body.by !== self.peer || !mayAdmit()) return
-    const admit = draftAdmit(this.list, { key: peer, name: body.name, invitation: body.key, madeAt: now() })
+    const admit = draftAdmit(this.list, self.peer, { key: peer, name: body.name, invitation: body.key, madeAt: now() })
     this.add([signRecord(admit, self, this.list.keys)])
   }
 

@@ -7,14 +7,17 @@ import { lpStream } from '@libp2p/utils'
 import { wire } from '../../../proto/wire.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Proof, type Refusal, REFUSALS } from '../../../protocol/network/members/access.ts'
+import type { SignedRecord } from '../../../protocol/network/members/records.ts'
 import { decoded, MEMBERSHIP_REFUSED, MessageError } from '../p2p/errors.ts'
 
 export const MEMBER_NOISE = '/swarm/member-noise/1.0.0'
 
-/** Room for a charter that keeps as many records of former admins as it may. */
+/** Room for a dismissal that keeps as many records as it may. */
 export const MAX_HELLO_BYTES = 2 ** 20
-/** Bounds the signatures that one handshake can make a node verify. An honest hello has at most nine records. */
-export const MAX_HELLO_RECORDS = 16
+/** Bounds the signatures that one handshake can make a node verify. */
+export const MAX_HELLO_RECORDS = 32
+/** For a ticket, a pass and the framing. */
+const PROOF_BYTES = 4096
 
 export interface Hello extends Proof {
   records: Uint8Array[]
@@ -73,6 +76,18 @@ export function onlyListed(noise: ConnectionEncrypter, isListed: (peer: PeerId) 
     secureOutbound: async (connection, options) => check(await noise.secureOutbound(connection, options)),
     secureInbound: async (connection, options) => check(await noise.secureInbound(connection, options))
   }
+}
+
+/** Takes the records in their order, and leaves those that do not fit to the synchronization that follows. */
+export function fitInHello(records: readonly SignedRecord[]): Uint8Array[] {
+  const fitting: Uint8Array[] = []
+  let size = PROOF_BYTES
+  for (const { bytes } of records) {
+    if (fitting.length === MAX_HELLO_RECORDS || size + bytes.length > MAX_HELLO_BYTES) continue
+    fitting.push(bytes)
+    size += bytes.length
+  }
+  return fitting
 }
 
 /** @throws MessageError */

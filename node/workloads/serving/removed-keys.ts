@@ -1,5 +1,6 @@
 /** Revokes the service keys and invitations of people whom a managed network has removed. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { SignedRecord } from '../../../protocol/network/members/records.ts'
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import { Queue } from '../../core/queues.ts'
 import { nameKey } from '../../core/text/only.ts'
@@ -16,24 +17,32 @@ export function revokeRemovedKeys(
   onFault: (error: unknown) => void
 ): () => void {
   const queue = new Queue()
-  const revoke = async (): Promise<void> => {
+  const revoke = async (added: readonly SignedRecord[]): Promise<void> => {
     // A removed node deletes nothing, since the removal can be undone.
     if (node.managed.id === undefined || node.managed.isSelfRemoved) return
-    for (const key of await sharing.keys()) if (isOwnerRemoved(node, key)) await sharing.removeKey(key.name)
+    for (const key of await sharing.keys()) if (isOwnerRemoved(node, key, added)) await sharing.removeKey(key.name)
   }
-  const check = (): void => void queue.run(revoke).catch(onFault)
-  check()
+  const check = (added: readonly SignedRecord[]): void => void queue.run(async () => await revoke(added)).catch(onFault)
+  check([])
   return node.managed.onChange(check)
 }
 
-/** A key that was created after the removal is for somebody else of that name, or is its owner's decision. */
-function isOwnerRemoved({ managed, people }: KeysNode, { name, node, createdAt }: KeyView): boolean {
+/**
+ * A key that was created after the removal is for somebody else of that name, or is its owner's decision. A removal that
+ * has just been `added` is later than every key, whatever its admin's clock says.
+ */
+function isOwnerRemoved(
+  { managed, people }: KeysNode,
+  { name, node, createdAt }: KeyView,
+  added: readonly SignedRecord[]
+): boolean {
   const { roll } = managed
   if (node !== undefined) return managed.isRemoved(node)
   if (roll === undefined) return false
   const machines = machinesNamed(nameKey(name), people.contacts.friends, roll)
   const removals = machines.flatMap((peer) => roll.removalsAgainst(peer))
-  return machines.every((peer) => managed.isRemoved(peer)) && removals.some(({ body }) => body.madeAt >= createdAt)
+  const isLater = (removal: SignedRecord): boolean => added.includes(removal) || removal.body.madeAt >= createdAt
+  return machines.every((peer) => managed.isRemoved(peer)) && removals.some(isLater)
 }
 
 /**

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import type { PeerId } from '../../messages/messages.ts'
 import { peerOfKey } from '../file-wire.ts'
-import { draftAdmit, draftCharter, draftInvite, draftRemove } from './drafts.ts'
+import { draftAdmit, draftAppoint, draftCharter, draftDismiss, draftInvite, draftRemove } from './drafts.ts'
 import { MemberList } from './list.ts'
 import {
   type Draft,
@@ -44,31 +44,35 @@ export function publish(list: MemberList, signer: Signer, draft: Draft<RecordBod
   return record
 }
 
-export function appoint(
+export function appoint(list: MemberList, { peer }: Signer): SignedRecord {
+  return publish(list, RECOVERY_KEY, draftAppoint(list, { key: peer, madeAt: NOW }))
+}
+
+export function dismiss(
   list: MemberList,
-  admins: readonly Signer[],
+  { peer }: Signer,
   isDiscarded?: (record: SignedRecord) => boolean
 ): SignedRecord {
-  const charter = draftCharter(list, { admins: admins.map(({ peer }) => peer), madeAt: NOW }, isDiscarded)
-  return publish(list, RECOVERY_KEY, charter)
+  return publish(list, RECOVERY_KEY, draftDismiss(list, { key: peer, madeAt: NOW }, isDiscarded))
 }
 
 export function admit(list: MemberList, admin: Signer, key: PeerId, name: string, invitation = ''): SignedRecord {
-  return publish(list, admin, draftAdmit(list, { key, name, invitation, madeAt: NOW }))
+  return publish(list, admin, draftAdmit(list, admin.peer, { key, name, invitation, madeAt: NOW }))
 }
 
 export function invite(list: MemberList, admin: Signer, key: PeerId, name: string, endsAt = NOW + 1): SignedRecord {
-  return publish(list, admin, draftInvite(list, { key, name, endsAt, madeAt: NOW }))
+  return publish(list, admin, draftInvite(list, admin.peer, { key, name, endsAt, madeAt: NOW }))
 }
 
 export function remove(list: MemberList, admin: Signer, name: string, keys: PeerId[] = []): SignedRecord {
-  return publish(list, admin, draftRemove(list, { name, keys, madeAt: NOW }))
+  return publish(list, admin, draftRemove(list, admin.peer, { name, keys, madeAt: NOW }))
 }
 
 /** A new network's list. */
 export function listWith(...admins: Signer[]): MemberList {
   const list = new MemberList(KEYS)
-  appoint(list, admins)
+  const peers = admins.map(({ peer }) => peer)
+  publish(list, RECOVERY_KEY, draftCharter(peers, NOW))
   return list
 }
 
@@ -85,7 +89,7 @@ export function copyOf(list: MemberList): MemberList {
 
 /** The records of machines that an admin has invited and admitted, and of which the first ones have left again. */
 export function historyOf(admin: Signer, { joined, left }: { joined: number; left: number }): SignedRecord[] {
-  const common = { version: 1, madeAt: NOW, overrides: [] }
+  const common = { version: 1, appointment: '', sequence: 1, madeAt: NOW, overrides: [] }
   return Array.from({ length: joined }, (_, index) => {
     const name = `person-${index}`.padEnd(32, '_')
     const key = keyOf(`machine ${index}`).peer

@@ -65,6 +65,17 @@ test('an invitation ends with its time, its use, or the removal of its person', 
   t.is(outcome(used, holder, invitationProof(holder)), 'removed')
 })
 
+test('a removed machine returns only with an invitation that was made after its removal', (t) => {
+  const list = lab()
+  admit(list, anna, holder, 'dora')
+  remove(list, anna, '', [holder])
+  t.is(outcome(list, holder, invitationProof(holder)), 'removed')
+  const later = keyOf('later seed')
+  invite(list, anna, later.peer, 'dora')
+  const proof = { invitation: later.peer, ticket: NO_BYTES, pass: later.sign(passBytes(KEYS.id, holder)) }
+  t.is(outcome(list, holder, proof), 'newcomer')
+})
+
 test("a ticket ends with its time, its issuer's revocation, or its issuer", (t) => {
   const revoke = (signer: Signer): MemberList => {
     const list = lab()

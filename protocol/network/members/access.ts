@@ -7,6 +7,7 @@ import {
   type Invite,
   isKind,
   passBytes,
+  type Remove,
   type SignedRecord,
   type Ticket,
   type TicketRole
@@ -50,17 +51,20 @@ export function accessOf(roll: Roll, peer: PeerId, credential?: Credential): Acc
   const invitation = credential !== undefined && 'invitation' in credential ? credential.invitation : undefined
   const isNew = roll.admits.get(peer)?.some(({ body }) => body.invitation === invitation) !== true
   if (credential !== undefined && invitation !== undefined && isNew)
-    return accessByInvitation(roll, invitation, credential.shownAt)
+    return accessByInvitation(roll, peer, invitation, credential.shownAt)
   if (roll.removalsAgainst(peer).length > 0) return 'removed'
   if (credential === undefined || !('ticket' in credential)) return 'unknown'
   return accessByTicket(roll, credential.ticket, credential.shownAt)
 }
 
-function accessByInvitation(roll: Roll, key: PeerId, shownAt: number): Access | Refusal {
+function accessByInvitation(roll: Roll, peer: PeerId, key: PeerId, shownAt: number): Access | Refusal {
   const invite = roll.invites.get(key)
   if (invite === undefined) return 'unknown'
   if (roll.isUsed(invite)) return 'used'
   if (roll.endingOf(invite).length > 0) return 'revoked'
+  // Only an invitation that was made after a machine's removal is a decision to let it return.
+  const isLater = ({ body }: SignedRecord<Remove>): boolean => body.sequence >= Math.max(invite.body.sequence, 1)
+  if (roll.removalsAgainst(peer).some(isLater)) return 'removed'
   return invite.body.endsAt > shownAt ? { role: 'newcomer', invite } : 'expired'
 }
 
@@ -78,4 +82,11 @@ export function evidenceFor(roll: Roll, peer: PeerId, credential?: Credential): 
   if ('ticket' in credential) return [...own, ...roll.evidenceOn(credential.ticket.by)]
   const invite = roll.invites.get(credential.invitation)
   return invite === undefined ? own : [...own, invite]
+}
+
+/** The records of the recovery key. The charter and those about these peers come first, since not all may fit in a hello. */
+export function authorityFor({ admins }: Roll, peers: readonly PeerId[]): SignedRecord[] {
+  const rankOf = ({ body }: (typeof admins.records)[number]): number =>
+    body.kind === 'charter' ? 0 : peers.includes(body.key) ? 1 : 2
+  return admins.records.toSorted((a, b) => rankOf(a) - rankOf(b))
 }

@@ -4,10 +4,13 @@
  */
 import { fromString } from 'uint8arrays'
 import type { PeerId } from '../../messages/messages.ts'
+import { Admins } from './admins.ts'
 import {
   type Charter,
   decodeRecord,
   hasValidSignature,
+  isByAdmin,
+  isByRecoveryKey,
   isKind,
   networkIdOf,
   type NetworkKeys,
@@ -24,8 +27,19 @@ import { Roll } from './roll.ts'
  */
 export const MAX_RECORDS_PER_SIGNER = 50_000
 
-/** The order in which records are sent. A removal must not arrive before the admission that overrides it. */
-const KIND_ORDER: ReadonlyArray<RecordBody['kind']> = ['charter', 'admit', 'invite', 'revoke', 'remove']
+/**
+ * The order in which records are sent. A record must not arrive before those that authorize it, nor a removal before
+ * the admission that overrides it.
+ */
+const KIND_ORDER: ReadonlyArray<RecordBody['kind']> = [
+  'charter',
+  'appoint',
+  'dismiss',
+  'admit',
+  'invite',
+  'revoke',
+  'remove'
+]
 
 /** The records that two nodes keep in step. */
 export interface Share {
@@ -37,8 +51,7 @@ export class MemberList {
   readonly keys: NetworkKeys
   readonly #records = new Map<RecordId, SignedRecord>()
   readonly #counts = new Map<string, number>()
-  #charter: SignedRecord<Charter> | undefined
-  #kept = new Set<RecordId>()
+  #admins = new Admins([])
   /** What follows from the records. It is computed when needed, and dropped at each change. */
   #derived: { roll?: Roll; whole?: Share; partial?: Share } = {}
 
@@ -49,7 +62,7 @@ export class MemberList {
   }
 
   get charter(): SignedRecord<Charter> | undefined {
-    return this.#charter
+    return this.#admins.charter
   }
 
   get roll(): Roll {
@@ -65,7 +78,7 @@ export class MemberList {
     return encoded.flatMap((bytes) => decodeRecord(bytes, this.keys.hash) ?? [])
   }
 
-  /** Adds the valid records, and returns those that are new. A newer charter drops the records that lapse with it. */
+  /** Adds the valid records, and returns those that are new. A change of the admins drops the records that lapse. */
   merge(records: readonly SignedRecord[]): SignedRecord[] {
     return this.#merge(records, (record) => hasValidSignature(record, this.keys))
   }
@@ -87,41 +100,33 @@ export class MemberList {
 
   #merge(records: readonly SignedRecord[], isSigned: (record: SignedRecord) => boolean): SignedRecord[] {
     const added: SignedRecord[] = []
-    for (const record of records) {
-      if (!isKind(record, 'charter') || !this.#isNewer(record) || !isSigned(record)) continue
-      this.#adopt(record)
-      added.push(record)
-    }
-    for (const record of records) {
-      if (this.#records.has(record.id) || !this.#isAuthorized(record) || !this.#hasRoomFor(record)) continue
-      if (!isSigned(record)) continue
+    const take = (record: SignedRecord): void => {
+      if (this.#records.has(record.id) || !this.#isAuthorized(record) || !this.#hasRoomFor(record)) return
+      if (!isSigned(record)) return
       this.#add(record)
       added.push(record)
     }
+    // These come first and together, since one dismissal may keep what another does not.
+    for (const record of records) if (isByRecoveryKey(record)) take(record)
+    if (added.length > 0) this.#dropLapsed()
+    for (const record of records) if (!isByRecoveryKey(record)) take(record)
     if (added.length > 0) this.#derived = {}
     return added.filter(({ id }) => this.#records.has(id))
   }
 
-  #isNewer({ id, body }: SignedRecord<Charter>): boolean {
-    if (networkIdOf(this.keys.hash, body.by) !== this.keys.id) return false
-    if (this.#charter === undefined) return true
-    const { version } = this.#charter.body
-    return body.version > version || (body.version === version && id < this.#charter.id)
-  }
-
-  #adopt(charter: SignedRecord<Charter>): void {
-    const previous = [...this.#records.values()]
-    this.#charter = charter
-    this.#kept = new Set(charter.body.kept)
+  #dropLapsed(): void {
+    const records = [...this.#records.values()]
+    const charters = records.filter((record) => isKind(record, 'charter')).sort(newestFirst)
+    this.#admins = new Admins([...charters.slice(0, 1), ...records.filter((record) => !isKind(record, 'charter'))])
     this.#records.clear()
     this.#counts.clear()
-    for (const record of [charter, ...previous.filter((each) => this.#isAuthorized(each))]) this.#add(record)
+    for (const record of records) if (this.#isAuthorized(record)) this.#add(record)
   }
 
-  #isAuthorized({ id, body }: SignedRecord): boolean {
-    if (body.kind === 'charter' || body.kind === 'ticket') return false
-    if (body.kind === 'revoke' || this.#kept.has(id)) return true
-    return this.#charter?.body.admins.some(({ peer, since }) => peer === body.by && since <= body.version) === true
+  #isAuthorized(record: SignedRecord): boolean {
+    if (isKind(record, 'charter') && this.charter !== undefined && newestFirst(record, this.charter) > 0) return false
+    if (isByRecoveryKey(record)) return networkIdOf(this.keys.hash, record.body.by) === this.keys.id
+    return isByAdmin(record) ? this.#admins.isValid(record) : record.body.kind === 'revoke'
   }
 
   #hasRoomFor(record: SignedRecord): boolean {
@@ -132,6 +137,10 @@ export class MemberList {
     this.#records.set(record.id, record)
     this.#counts.set(quotaOf(record), (this.#counts.get(quotaOf(record)) ?? 0) + 1)
   }
+}
+
+function newestFirst(a: SignedRecord<Charter>, b: SignedRecord<Charter>): number {
+  return b.body.version - a.body.version || Number(a.id > b.id) - Number(a.id < b.id)
 }
 
 /** Any key can sign a revocation, so they share one quota. */

@@ -15,14 +15,17 @@ export type RecordId = string
 
 export const ID_BYTES = 16
 export const MAX_ADMINS = 64
-/** For the machines in one removal, and for the removals that one record overrides. */
+/** For the machines in one removal. */
 export const MAX_LISTED = 256
+export const MAX_OVERRIDES = 1024
+export const MAX_SEQUENCE = 2 ** 32 - 1
 export const MAX_KEPT_RECORDS = 50_000
 /** The same as for a friend's name. */
 export const MEMBER_NAME: RegExp = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 const TICKET_LABEL = /^[\w-]{1,64}$/
 const MAX_RECORD_BYTES = 32 * 1024
-const MAX_CHARTER_BYTES = MAX_RECORD_BYTES + MAX_KEPT_RECORDS * (ID_BYTES + 2)
+/** For a record that keeps others. */
+const MAX_KEEPING_BYTES = MAX_RECORD_BYTES + MAX_KEPT_RECORDS * (ID_BYTES + 3)
 /** The start of the year 9999. Later times cannot be shown as dates. */
 export const END_OF_TIME = 253_370_764_800_000
 
@@ -36,9 +39,13 @@ interface Common {
 interface ByAdmin extends Common {
   /** The version of the charter under which the admin signed. */
   version: number
+  /** The appointment under which the admin signed. Empty for an admin of the charter. */
+  appointment: RecordId
+  /** A Lamport clock: one more than the highest that the admin knew. It is 0 in the records of 0.8.0 and before. */
+  sequence: number
 }
 
-/** Signed by the recovery key. */
+/** The first admins, signed by the recovery key. Until 0.8.0, each change of the admins was a new version of it. */
 export interface Charter extends Common {
   kind: 'charter'
   version: number
@@ -46,6 +53,24 @@ export interface Charter extends Common {
   admins: Array<{ peer: PeerId; since: number }>
   /** The records of former admins that stay valid. */
   kept: RecordId[]
+}
+
+/** Makes a machine an admin. Signed by the recovery key. */
+export interface Appoint extends Common {
+  kind: 'appoint'
+  key: PeerId
+  /** The dismissals of this machine that its node knew of. Any other beats it. */
+  overrides: RecordId[]
+}
+
+/** Makes an admin an ordinary member. Signed by the recovery key. */
+export interface Dismiss extends Common {
+  kind: 'dismiss'
+  key: PeerId
+  /** The machine's records that stay valid. */
+  kept: RecordId[]
+  /** Its records that are invalid, even if another dismissal keeps them. */
+  discarded: RecordId[]
 }
 
 export interface Invite extends ByAdmin {
@@ -96,7 +121,7 @@ export interface Revoke extends Common {
   label: string
 }
 
-export type RecordBody = Charter | Invite | Admit | Remove | Ticket | Revoke
+export type RecordBody = Charter | Appoint | Dismiss | Invite | Admit | Remove | Ticket | Revoke
 
 export interface SignedRecord<B extends RecordBody = RecordBody> {
   id: RecordId
@@ -143,14 +168,28 @@ export function isKind<K extends RecordBody['kind']>(
   return record.body.kind === kind
 }
 
+export function isByRecoveryKey(record: SignedRecord): record is SignedRecord<Charter | Appoint | Dismiss> {
+  return ['charter', 'appoint', 'dismiss'].includes(record.body.kind)
+}
+
+export function isByAdmin(record: SignedRecord): record is SignedRecord<Invite | Admit | Remove> {
+  return ['invite', 'admit', 'remove'].includes(record.body.kind)
+}
+
 /** @throws RangeError if the record is beyond the limits, so that no node would accept it */
 export function signRecord<D extends Draft<RecordBody>>(
   draft: D,
   signer: Signer,
   { id, hash }: Omit<NetworkKeys, 'verify'>
 ): SignedRecord<Extract<RecordBody, { kind: D['kind'] }>> {
-  const { kept = [], overrides = [] } = draft as { kept?: RecordId[]; overrides?: RecordId[] }
-  const fields = { ...draft, by: signer.peer, kept: kept.map(bytesOfId), overrides: overrides.map(bytesOfId) }
+  const { kept = [], discarded = [], overrides = [] } = draft as Partial<Omit<Dismiss, 'kind'> & Omit<Admit, 'kind'>>
+  const fields = {
+    ...draft,
+    by: signer.peer,
+    kept: kept.map(bytesOfId),
+    discarded: discarded.map(bytesOfId),
+    overrides: overrides.map(bytesOfId)
+  }
   const record = wire.MemberRecord.encode(fields).finish()
   const signature = signer.sign(signedBytes(id, record))
   const signed = decodeRecord(wire.SignedMemberRecord.encode({ record, signature }).finish(), hash)
@@ -160,11 +199,11 @@ export function signRecord<D extends Draft<RecordBody>>(
 
 /** Checks everything but the signature. Returns undefined for a malformed record, and for an unknown kind. */
 export function decodeRecord(bytes: Uint8Array, hash: Hash): SignedRecord | undefined {
-  if (bytes.length > MAX_CHARTER_BYTES) return undefined
+  if (bytes.length > MAX_KEEPING_BYTES) return undefined
   try {
     const { record } = wire.SignedMemberRecord.decode(bytes)
     const body = bodyOf(wire.MemberRecord.decode(record))
-    if (body === undefined || (body.kind !== 'charter' && bytes.length > MAX_RECORD_BYTES)) return undefined
+    if (body === undefined || (!('kept' in body) && bytes.length > MAX_RECORD_BYTES)) return undefined
     // A copy, because `bytes` may be a small part of a large frame.
     return { id: shortHash(hash, record), body, bytes: new Uint8Array(bytes) }
   } catch {
@@ -194,26 +233,33 @@ function bodyOf(fields: ReturnType<typeof wire.MemberRecord.decode>): RecordBody
   const { kind, by, madeAt, version, name, key, keys, invitation, endsAt, label } = fields
   const isWithinLimits =
     Math.max(madeAt, endsAt) <= END_OF_TIME &&
-    Math.max(keys.length, fields.overrides.length) <= MAX_LISTED &&
+    keys.length <= MAX_LISTED &&
+    fields.overrides.length <= MAX_OVERRIDES &&
     fields.admins.length <= MAX_ADMINS &&
-    fields.kept.length <= MAX_KEPT_RECORDS
+    fields.kept.length + fields.discarded.length <= MAX_KEPT_RECORDS
   if (!isWithinLimits || !isKey(by)) return undefined
   const overrides = fields.overrides.map(idOfBytes)
+  const kept = fields.kept.map(idOfBytes)
+  const term = { version, appointment: fields.appointment ?? '', sequence: fields.sequence ?? 0 }
   const isNamed = isKey(key) && MEMBER_NAME.test(name)
   switch (kind) {
     case 'charter': {
       const admins = fields.admins.map(({ peer, since }) => ({ peer: peer ?? '', since: since ?? 0 }))
       if (!admins.every(({ peer }) => isKey(peer))) return undefined
-      return { kind, by, madeAt, version, admins, kept: fields.kept.map(idOfBytes) }
+      return { kind, by, madeAt, version, admins, kept }
     }
+    case 'appoint':
+      return isKey(key) ? { kind, by, madeAt, key, overrides } : undefined
+    case 'dismiss':
+      return isKey(key) ? { kind, by, madeAt, key, kept, discarded: fields.discarded.map(idOfBytes) } : undefined
     case 'invite':
-      return isNamed ? { kind, by, madeAt, version, key, name, endsAt, overrides } : undefined
+      return isNamed ? { kind, by, madeAt, ...term, key, name, endsAt, overrides } : undefined
     case 'admit':
       if (!isNamed || (invitation !== '' && !isKey(invitation))) return undefined
-      return { kind, by, madeAt, version, key, name, invitation, overrides }
+      return { kind, by, madeAt, ...term, key, name, invitation, overrides }
     case 'remove':
       if (!keys.every(isKey) || (name !== '' && !MEMBER_NAME.test(name))) return undefined
-      return { kind, by, madeAt, version, name, keys }
+      return { kind, by, madeAt, ...term, name, keys }
     case 'ticket': {
       const role = TICKET_ROLES.find((each) => each === fields.role)
       if (role === undefined || !isKey(key) || !TICKET_LABEL.test(label)) return undefined

@@ -1,14 +1,7 @@
 /** Derives from a member list's records who is a member, which invitations are open, and who was removed. */
 import type { PeerId } from '../../messages/messages.ts'
-import {
-  type Admit,
-  type Invite,
-  isKind,
-  type RecordBody,
-  type Remove,
-  type SignedRecord,
-  type Ticket
-} from './records.ts'
+import { Admins } from './admins.ts'
+import { type Admit, type Invite, isByAdmin, isKind, type Remove, type SignedRecord, type Ticket } from './records.ts'
 
 /** A machine in the network. */
 export interface Member {
@@ -20,30 +13,39 @@ export interface Member {
 }
 
 export class Roll {
+  readonly admins: Admins
   readonly members: ReadonlyMap<PeerId, Member>
   /** Each machine's admissions, the latest first. */
   readonly admits: ReadonlyMap<PeerId, ReadonlyArray<SignedRecord<Admit>>>
   readonly invites: ReadonlyMap<PeerId, SignedRecord<Invite>>
   /** The latest first. */
   readonly removals: ReadonlyArray<SignedRecord<Remove>>
+  /** The admissions and removals, the latest first. */
+  readonly decisions: ReadonlyArray<SignedRecord<Admit | Remove>>
+  /** The highest `sequence` of any record. */
+  readonly sequence: number
   readonly #removalsByName: ReadonlyMap<string, Array<SignedRecord<Remove>>>
   readonly #removalsByKey = new Map<PeerId, Array<SignedRecord<Remove>>>()
   readonly #usedInvitations: ReadonlySet<string>
   readonly #revoked: ReadonlySet<string>
 
   constructor(records: readonly SignedRecord[]) {
-    const latestFirst = records.toSorted((a, b) => b.body.madeAt - a.body.madeAt || (a.id < b.id ? -1 : 1))
-    const ofKind = <K extends RecordBody['kind']>(kind: K) => latestFirst.filter((record) => isKind(record, kind))
-    const admits = ofKind('admit')
+    const byAdmins = records.filter(isByAdmin).sort(latestFirst)
+    const admits = byAdmins.filter((record) => isKind(record, 'admit'))
+    const invites = byAdmins.filter((record) => isKind(record, 'invite'))
+    const revocations = records.filter((record) => isKind(record, 'revoke'))
+    this.admins = new Admins(records)
+    this.sequence = byAdmins[0]?.body.sequence ?? 0
+    this.decisions = byAdmins.filter((record) => isKind(record, 'admit') || isKind(record, 'remove'))
     this.admits = Map.groupBy(admits, ({ body }) => body.key)
-    this.invites = new Map(ofKind('invite').map((record) => [record.body.key, record]))
-    this.removals = ofKind('remove')
+    this.invites = new Map(invites.map((record) => [record.body.key, record]))
+    this.removals = byAdmins.filter((record) => isKind(record, 'remove'))
     this.#removalsByName = Map.groupBy(this.removals, ({ body }) => body.name)
     for (const removal of this.removals)
       for (const key of removal.body.keys) this.#removalsByKey.set(key, [...this.removalsOf({ key }), removal])
     this.#usedInvitations = new Set(admits.map(({ body }) => body.invitation))
-    this.#revoked = new Set(ofKind('revoke').map(({ body }) => `${body.by}/${body.label}`))
-    this.members = this.#membersWith(new Set(ofKind('charter')[0]?.body.admins.map(({ peer }) => peer)))
+    this.#revoked = new Set(revocations.map(({ body }) => `${body.by}/${body.label}`))
+    this.members = this.#membersWith(this.admins.peers)
   }
 
   /** Admins are members whatever other admins sign. Only the recovery key can drop them. */
@@ -81,6 +83,24 @@ export class Roll {
     return latest === undefined ? this.removalsOf({ key: peer }) : this.endingOf(latest)
   }
 
+  /**
+   * The machines that return when a person's removal is undone. A machine stays out if it was removed by its own ID, or
+   * if she has been let back in without it since.
+   */
+  returningWith(name: string): PeerId[] {
+    const admits = [...this.admits.values()].flat().filter(({ body }) => body.name === name)
+    // An open invitation is no return yet, but the removal that ended one is later than those before it.
+    const invites = [...this.invites.values()].filter(
+      (each) => each.body.name === name && this.endingOf(each).length > 0
+    )
+    const overridden = new Set([...admits, ...invites].flatMap(({ body }) => body.overrides))
+    const isUndone = ({ id, body }: SignedRecord<Remove>): boolean => body.name === name && !overridden.has(id)
+    const returning = admits.filter(
+      (admit) => !this.members.has(admit.body.key) && this.endingOf(admit).every(isUndone)
+    )
+    return [...new Set(returning.map(({ body }) => body.key))]
+  }
+
   isUsed({ body }: SignedRecord<Invite>): boolean {
     return this.#usedInvitations.has(body.key)
   }
@@ -100,4 +120,10 @@ export class Roll {
     const admit = this.members.get(peer)?.admit ?? this.admits.get(peer)?.[0]
     return [...(admit === undefined ? [] : [admit]), ...this.removalsAgainst(peer).slice(0, 1)]
   }
+}
+
+/** Records without a sequence have only their signers' clocks. */
+function latestFirst(a: SignedRecord<Invite | Admit | Remove>, b: SignedRecord<Invite | Admit | Remove>): number {
+  const timeOf = ({ body }: typeof a): number => (body.sequence === 0 ? body.madeAt : 0)
+  return b.body.sequence - a.body.sequence || timeOf(b) - timeOf(a) || (a.id < b.id ? -1 : 1)
 }

@@ -38,13 +38,13 @@ export async function removeAdmin(invocation: Invocation<AdminFlags>): Promise<v
   if (output.json) return printJson(output, result)
   const who = plain(args[0] ?? '')
   const { err } = output
-  if (result.machines.length === 0) return err.line(`${who} is no admin`)
-  err.line(`${who} is no admin any more, but still a member; to remove a lost machine: swarm network remove PEER`)
+  if (result.machines.length === 0) err.line(`${who} is no admin`)
+  else err.line(`${who} is no admin any more, but still a member; to remove a lost machine: swarm network remove PEER`)
   for (const machine of result.machines) err.line(`  ${machineText(machine)}`)
   const printDecisions = (heading: string, decisions: AdminsChanged['kept']): void => {
     if (decisions.length === 0) return
     err.line(heading)
-    for (const { action, name, at } of decisions.toSorted((a, b) => b.at - a.at).slice(0, MAX_SHOWN_DECISIONS))
+    for (const { action, name, at } of decisions.slice(0, MAX_SHOWN_DECISIONS))
       err.line(`  ${dateTime(at)}  ${action} ${name}`)
     if (decisions.length > MAX_SHOWN_DECISIONS) err.line(`  and ${decisions.length - MAX_SHOWN_DECISIONS} more`)
   }

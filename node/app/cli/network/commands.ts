@@ -52,7 +52,7 @@ function addMemberCommands(network: Command): void {
   add('remove', "remove a member, and end that person's work, tokens and invitations on every machine")
     .runs(load, 'removeMember')
     .argument('<who>', WHO)
-    .option('--undo', 'admit the machines again that the latest removal ended')
+    .option('--undo', 'admit them again; a machine that was removed by its ID returns only by its ID')
     .option('-y, --yes', "do not ask, even if it is the network's last public node")
   add('audit', 'show who admitted and removed whom, and when').runs(() => import('./audit.ts'), 'auditMembers')
 
