@@ -132,3 +132,12 @@ test("a dropped admin's decisions can be discarded later", async (t) => {
   await anna.admin.changeAdmins({ who: 'ben', isAdmin: false, recoveryKey, discardSince: NOW })
   t.deepEqual(evesMachines(anna), [laptop, desk])
 })
+
+test("a thief's machine is discarded even if it has the name of the stolen admin", async (t) => {
+  const { anna, ben } = lab()
+  const { peer } = keyOf('thief')
+  admit(ben.list, ben.self, peer, 'ben')
+  anna.hear(ben)
+  const drop = { who: 'ben', isAdmin: false, recoveryKey, discardSince: NOW }
+  t.like(await anna.admin.changeAdmins(drop), { leaving: [{ peer }] })
+})

@@ -92,7 +92,7 @@ export class MemberAdmin {
 
   /**
    * Removes a person with her machines and invitations, or one machine. It signs a record even if they are removed
-   * already: the earlier removal may be undone or discarded, or has been by an admin whom this node has not heard from.
+   * already, because the earlier removal can be undone, also by an admin whom this node has not heard from.
    */
   async remove(who: string): Promise<MembersChanged> {
     const { managed, p2p, now } = this.#options
@@ -129,7 +129,7 @@ export class MemberAdmin {
       throw new MembersError(`no removed machine of ${who} can return this way; invite it: swarm network invite NAME`)
     if (peers.length === 0)
       throw new MembersError(
-        `the machines of ${who} were removed singly or earlier, so each returns only by its ID; see \`swarm network members --all\`, and run: swarm network remove PEER --undo`
+        `the machines of ${who} were removed one by one, or before that person's last return, so each returns only by its ID; see \`swarm network members --all\`, and run: swarm network remove PEER --undo`
       )
     const admitOf = (key: PeerId) =>
       draftAdmit(list, p2p.self, { key, name: personOf(roll, key), invitation: '', madeAt: now() })
@@ -168,7 +168,7 @@ export class MemberAdmin {
     const decisions = roll.decisions.filter(({ body }) => !isAdmin && named.includes(body.by))
     // An admin's own admission stays, or she could neither be named nor removed afterwards.
     const isDiscarded = ({ body }: SignedRecord<Admit | Remove>): boolean =>
-      body.madeAt >= discardSince && !(body.kind === 'admit' && current.concat(named).includes(body.key))
+      body.madeAt >= discardSince && !(body.kind === 'admit' && [...current, body.by].includes(body.key))
     const describe = ({ body }: SignedRecord<Admit | Remove>): AdminsChanged['kept'][number] => ({
       action: body.kind === 'admit' ? 'admitted' : 'removed',
       name: body.name || (body.kind === 'remove' ? body.keys.map((peer) => personOf(roll, peer)).join(', ') : ''),

@@ -1,4 +1,4 @@
-/** The text of a managed network's recovery key, which signs the charter that appoints its admins. */
+/** The text of a managed network's recovery key, which appoints and dismisses its admins. */
 import { hash, randomBytes } from 'node:crypto'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'

@@ -105,7 +105,7 @@ export class Upgrade {
     }
   }
 
-  /** Signs the first charter, and admits this machine and the given ones. */
+  /** Signs the charter, and admits this machine and the given ones. */
   async found({ recoveryKey, name, members }: Founding): Promise<NetworkId> {
     const { managed, identity, verify, now, tokens } = this.#options
     const key = readRecoveryKey(recoveryKey)
