@@ -19,6 +19,11 @@ export function friendOf({ friends, friendsProviders = {} }: Contacts, peer: Pee
   return ownValue(friends, peer) ?? ownValue(friendsProviders, peer)
 }
 
+/** Whether the default is all that restricts a job. */
+export function hasOnlyDefault({ confinedTo }: Contacts, rules: readonly AudienceRule[] = []): boolean {
+  return confinedTo === undefined && rules.length > 0 && chosenRules(rules).length === 0
+}
+
 /** The rules that the user has chosen, which excludes the default. */
 export function chosenRules(rules: readonly AudienceRule[] = []): AudienceRule[] {
   return rules.filter(({ isDefault }) => isDefault !== true)

@@ -5,7 +5,13 @@
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { audienceOf, chosenRules, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
+import {
+  audienceOf,
+  chosenRules,
+  describeAudience,
+  hasOnlyDefault,
+  needsAttested
+} from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, isMemberEntry, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
@@ -132,7 +138,7 @@ export function rulesOfJob(
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
   // Without a rule of the user's, the job ends like any other that finds no provider, and a workload waits for one.
-  if (rules.length > 0 && chosenRules(rules).length === 0 && contacts.confinedTo === undefined) return rules
+  if (hasOnlyDefault(contacts, rules)) return rules
   const isAttested = needsAttested(contacts, rules)
   // A workload waits instead of failing: its machines may be rebooting, or renewing their attestation after this node
   // slept, or the owner has yet to confirm a recovery.

@@ -118,12 +118,17 @@ test('a job that was queued without a rule gets the default, unless it allows an
   const queued = { confirm: true, waitMs: 3_600_000 }
   const plain = await submit(me, queued)
   const open = await submit(me, { ...queued, only: 'anyone' })
+  // A job that has seen a fitting provider waits for one.
+  for (const job of [plain, open]) await me.wait(job, { until: 'planned' })
   await stop('me')
   await stop('other')
 
   const stranger = await network.start('stranger', 'provider')
   me = await network.start('me', 'requester', {}, DEFAULTS)
-  t.true(await until(async () => (await stranger.history(open)).length > 0, WAIT_MS))
+  t.true(
+    await until(async () => (await stranger.history(open)).length > 0, WAIT_MS),
+    me.job(open).outcome?.detail ?? me.job(open).phase
+  )
   await me.stop(open)
   t.true(
     await until(

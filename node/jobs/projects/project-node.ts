@@ -80,17 +80,17 @@ export class ProjectNode {
     return this.#options.own.view
   }
 
-  /** Machines that accept this node's jobs because it uses a project key. */
+  /** The machines of this node's project key. Offline ones count too, so that a job can wait for them. */
   get machines(): Array<{ peer: PeerId; name: string }> {
-    const accepted = [...this.#passResponses].filter(([, { why }]) => why === undefined)
-    return accepted.map(([peer]) => ({ peer, name: `…${peer.slice(-8)}` }))
+    return [...this.#passResponses.keys()].map((peer) => ({ peer, name: `…${peer.slice(-8)}` }))
   }
 
   /** Warnings for the user if no machine accepts this node's project key. */
   get warnings(): string[] {
     const { key, managed } = this.#options
     const refusal = managed.refusal && TICKET_REFUSALS[managed.refusal]
-    if (key === undefined || (refusal === undefined && this.machines.length > 0)) return []
+    const isAccepted = [...this.#passResponses.values()].some(({ why }) => why === undefined)
+    if (key === undefined || (refusal === undefined && isAccepted)) return []
     const reasons = [...new Set([...this.#passResponses.values()].map(({ why = '' }) => refusal ?? why))]
     return [`${PROJECT_REJECTED_WARNING} ${readGrant(key.grant)?.name ?? ''}: ${reasons.join('; ')}`]
   }

@@ -27,7 +27,12 @@ async function friends(t: ExecutionContext) {
   for (const friend of [anna, ben]) await olga.people.join(friend.people.invite('olga', Date.now() + HOUR_MS))
   /** A fresh machine, which knows nothing but the key. */
   const fresh = async (name: string, key?: string): Promise<SwarmNode> =>
-    await network.start(name, 'requester', {}, { bootstrap: '', ...(key === undefined ? {} : { projectKey: key }) })
+    await network.start(
+      name,
+      'requester',
+      {},
+      { bootstrap: '', ...(key === undefined ? {} : { projectKey: key, only: '' }) }
+    )
   /** Why a job does not run, or how it ended. */
   const run = async (node: SwarmNode): Promise<string | undefined> => {
     const needs = { ...(await network.submission()).needs, nodes: 1 }

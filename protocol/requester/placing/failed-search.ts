@@ -8,7 +8,7 @@ import type { ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel, refusalExample } from '../../market/funnel.ts'
 import { type Outcome, ReasonCode, EndCause, RefusalCode } from '../../messages/messages.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
-import { chosenRules, describeAudience, needsAttested } from '../audience.ts'
+import { describeAudience, hasOnlyDefault, needsAttested } from '../audience.ts'
 import { type Job, queuedAt } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { JobState } from '../job-states.ts'
@@ -249,9 +249,8 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
 /** Why some providers were not asked, or empty. */
 function restrictionText({ state }: Transition, job: Job): string {
   const { contacts } = state
-  const rules = rulesOf(state, job) ?? []
-  const isDefault = rules.length > 0 && chosenRules(rules).length === 0 && contacts.confinedTo === undefined
-  if (isDefault) return STRANGERS_NOT_ASKED
+  const rules = rulesOf(state, job)
+  if (hasOnlyDefault(contacts, rules)) return STRANGERS_NOT_ASKED
   const description = describeAudience(contacts, rules)
   if (description !== '') return `the job is restricted by ${description}`
   return contacts.banned.length === 0 ? '' : 'providers that you have banned or revoked were not asked'

@@ -32,8 +32,7 @@ page('docs/providers/networks.md', {
 page('docs/providers/containers.md', {
   prepare: (reader) => useNewNode(reader, 'ben'),
   before: { 'swarm token list': (reader) => shows(reader, 'swarm token list', /\bben\b/) },
-  replace: { 'token-1a2b3c4d': ({ printed }) => /\btoken-[0-9a-f]{8}\b/.exec(printed)?.[0] ?? '' },
-  after: ({ at }) => at().run('swarm only anyone')
+  replace: { 'token-1a2b3c4d': ({ printed }) => /\btoken-[0-9a-f]{8}\b/.exec(printed)?.[0] ?? '' }
 })
 
 const keys = { anna: '', ben: '' }

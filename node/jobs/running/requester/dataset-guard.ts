@@ -6,6 +6,7 @@
 import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { audienceOf, isInAudience, withPoolProviders } from '../../../../protocol/requester/audience.ts'
+import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import type { DatasetUse } from '../../../files/data/dataset-use.ts'
@@ -38,8 +39,9 @@ export function reportAddedRules(
 ): void {
   for (const job of jobs) {
     const { datasets = [], allowsAnyone = false } = files.get(job) ?? {}
+    const { spec, state } = interpreter.state.requester.jobs[job] ?? {}
     // The job may have been submitted in another network, such as a private one.
-    const needsDefault = !allowsAnyone && interpreter.state.requester.jobs[job]?.spec.only === undefined
+    const needsDefault = state !== JobState.ended && spec?.only === undefined && !allowsAnyone
     const rules = [...rulesOfDatasets(datasets), ...(needsDefault && people.defaultRule ? [people.defaultRule] : [])]
     if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
   }
