@@ -86,3 +86,20 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
     /epoch/
   )
 })
+
+it(`${NEEDS} the README's commands found a lab, and print an invitation to it`, async (t) => {
+  const folder = clone(t)
+  const env = {
+    SWARM_DATA_DIR: join(folder, 'data'),
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_OFFER: 'false',
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
+  }
+  t.teardown(async () => void (await shell(folder, ['scripts/swarm stop --force'], env).ended))
+  const commands = commandsOf(readmeBlock(/swarm network new/))
+  const here = adapt(t, commands, [['new lab', 'new lab --key lab.key']])
+  const { code, stdout, stderr } = await shell(folder, here, env).ended
+  t.is(code, 0, stderr)
+  t.regex(stdout, /^swarm:\/\/member\/lab#/m)
+})
