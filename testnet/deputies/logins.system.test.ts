@@ -266,13 +266,16 @@ test(`${NEEDS} a job that waits for another reads its sources after a crash of t
   const job = ['run', '-dy', '--wait=1h', ...SMALL_JOB]
   await swarm([...job, '--name=first', '--', 'true'])
   const data = ['--data=rows=s3://closed/d/', '--data=model=hf:lab/closed']
-  const command = 'cat /data/rows/rows /data/model/config.json'
+  const command = 'cat /data/rows/rows /data/model/config.json | tee copy'
   t.regex((await swarm([...job, '--name=last', '--after=first', ...data, '--', command])).stderr, HANDED_OVER)
   await lab.kill(lab.host)
   await lab.start(lab.host)
   await lab.machine('gpu').ok('cancel', 'busy')
   await lab.until('the end', async () => /last +host +succeeded/.test(await lab.laptop.ok('ps')))
   t.regex(await lab.laptop.ok('logs', 'last'), /rows\{\}/)
+  await untilOnHost(t, [])
+  const upload = await swarm(['job', 'result', 'last', '--output=s3://closed/out'])
+  t.is(upload.code, 0, upload.stderr)
   await untilOnHost(t, [])
 })
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
 import { connect, createServer as createSocketServer } from 'node:net'
 import { join } from 'node:path'
@@ -78,8 +78,8 @@ test("a secret does not reach a deputy's host, until the user has allowed it", a
   const allowed: string[] = []
   rules.allowSecrets = async () => ({ allowed })
   const reached: string[] = []
-  retention.admit = async () => void reached.push('files')
-  retention.checkRequest = async (method) => void reached.push(method)
+  const hasFiles = (): boolean => readdirSync(join(dir, 'remote/cache')).length > 0
+  retention.checkRequest = async (method) => void reached.push(hasFiles() ? `${method} after the files` : method)
   const submit = async (): Promise<number> =>
     await send('POST', '/v1/jobs', { ...job, source: { dir: join(dir, 'code') } })
   t.is(await submit(), 500)
@@ -87,11 +87,12 @@ test("a secret does not reach a deputy's host, until the user has allowed it", a
     reached.filter((what) => what !== 'GET'),
     []
   )
+  t.false(hasFiles())
   allowed.push(...(proxy.failure as SecretError).secrets.map(({ id }) => id))
   t.is(await submit(), 200)
   t.deepEqual(
     reached.filter((what) => what !== 'GET'),
-    ['POST', 'files', 'POST'],
+    ['POST', 'POST after the files'],
     'the deputy learns of the yes first'
   )
 })
