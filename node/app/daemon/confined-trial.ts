@@ -3,7 +3,8 @@
  * a job.
  */
 import { execFile } from 'node:child_process'
-import { readdir, rm, rmdir } from 'node:fs/promises'
+import { mkdtempDisposable, readdir, rm, rmdir } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Config } from '../../core/config/index.ts'
@@ -20,7 +21,7 @@ import { until } from '../../machine/privileged/host/wait.ts'
 import { CLI_ARGV } from '../connection/background.ts'
 import { confinementBlocker } from './confinable.ts'
 import { responseJson, apiClient } from '../http/client.ts'
-import { isAlive, socketPath } from '../http/socket.ts'
+import { isAlive } from '../http/socket.ts'
 
 const run = promisify(execFile)
 
@@ -66,11 +67,13 @@ async function runTestNode(config: Config, parentEnv: NodeJS.ProcessEnv, dir: st
   const dataDir = join(dir, 'node')
   const cwd = join(dir, 'job')
   await makeFolder(cwd, 0o700)
+  // The path of the data directory may be too long for a socket.
+  await using socketDir = await mkdtempDisposable(join(tmpdir(), 'swarm-trial-'))
   // Set every path explicitly, because a clone's .env may point to those of the real node.
   const env = {
     ...Object.fromEntries(Object.entries(parentEnv).filter(([name]) => !name.startsWith('SWARM_'))),
     SWARM_DATA_DIR: dataDir,
-    SWARM_API_SOCKET: socketPath(dataDir),
+    SWARM_API_SOCKET: join(socketDir.path, 'api.sock'),
     SWARM_EVENT_LOG: join(dataDir, 'events.ndjson'),
     SWARM_ENVIRONMENTS_DIR: join(dataDir, 'environments', 'layers'),
     SWARM_OFFER: String(config.offer),
