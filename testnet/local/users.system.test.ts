@@ -99,7 +99,7 @@ it(`${NEEDS} if no provider fits or allows the user, the exit code is 121, with 
     )
   const large = await run('--memory', '64GB')
   t.is(large.code, 121, large.stderr)
-  t.regex(large.stderr, /3 seen → 0 match → 0 asked/)
+  t.regex(large.stderr, /2 seen → 0 match/, 'the provider that allows nobody shows no advert')
   const closed = await run('--region', 'closed')
   t.is(closed.code, 121, closed.stderr)
   t.regex(closed.stderr, new RegExp(`1 × not allowed: .*swarm provider set --allow ${stage.peerOf(requester)}`))
