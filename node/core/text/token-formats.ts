@@ -1,11 +1,8 @@
 /**
- * The formats of well-known secrets. They are complete, so that data does not match. Each has `MIN_WORD_LENGTH` letters,
- * digits, dashes or underscores in a row, or one of the `MARKERS`: the search of uploads looks nowhere else.
+ * The formats of well-known secrets. They are complete, so that data does not match. The search of uploads looks only
+ * at URLs with a login, at its `KEY_MARKERS`, and around 20 letters, digits, dashes or underscores in a row.
  */
 import { tryParseJson } from './json.ts'
-
-export const MIN_WORD_LENGTH = 20
-export const MARKERS: readonly string[] = ['://', 'PRIVATE KEY']
 
 interface Format {
   /** For messages. */
@@ -34,12 +31,16 @@ const TOKEN_FORMATS = {
   gemini: { name: 'a Gemini key', pattern: /AQ\.[\w-]{40,}/ },
   wandb: { name: 'a W&B key', pattern: /wandb_v1_[\w-]{40,}/ },
   wandbLogin: { name: 'a W&B key', pattern: /wandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/ },
-  jsonWebToken: { name: 'a JSON Web Token', pattern: /eyJ[\w-]{8,}\.eyJ[\w-]{8,}\.[\w-]{20,}/, isHarmless: isSpentJwt },
+  jsonWebToken: {
+    name: 'a JSON Web Token',
+    pattern: /eyJ[\w-]{8,1024}\.eyJ[\w-]{8,}\.[\w-]{20,}/,
+    isHarmless: isSpentJwt
+  },
   // Programs that parse keys have the first line too, so the base64 must follow.
   privateKey: {
     name: 'a private key',
     pattern:
-      /PRIVATE KEY(?: BLOCK)?-----(?:[\s"',+]|\\{1,2}[nr]?|(?:Version|Comment): [^\n\\]{1,80}){0,40}[A-Za-z0-9+/]{40}[\w+/\s\\]{0,200}/
+      /PRIVATE KEY(?: BLOCK)?-----(?:[\s"',+]|\\[nr]?|(?:Version|Comment): [^\n\\]{1,80}[\n\\]n?){0,40}[A-Za-z0-9+/]{40}[\w+/\s\\]{0,200}/
   },
   urlPassword: {
     name: 'a password in a URL',

@@ -1,7 +1,7 @@
 /** Searches a file's bytes for the secrets of `token-formats.ts`, while something else reads them anyway. */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
-import { ANY_FORMAT, MARKERS, MIN_WORD_LENGTH, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
+import { ANY_FORMAT, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
 import { isKeyContent } from './node-folder.ts'
 import type { Repository } from './upload-root.ts'
 
@@ -21,14 +21,19 @@ export interface Finding extends Secrets {
 export const SEARCH_VERSION: string = hash('sha256', ANY_FORMAT.source).slice(0, 8)
 
 /** A secret that lies across two chunks is found if it is shorter. */
-const OVERLAP_BYTES = 8192
+const OVERLAP_BYTES = 2048
 const SAMPLE_BYTES = 512
 /** Random bytes have 9% of these, and text next to none. */
 const MAX_CONTROL_SHARE = 0.03
+const MIN_WORD_LENGTH = 20
 /** `wandb.login(key="` precedes its key, and a dot joins the words of a JSON Web Token. */
 const BYTES_BEFORE_WORD = 40
 const BYTES_AFTER_WORD = 24
+/** Keys in base64 need not have a long word. */
+const KEY_MARKERS = ['KEY--', 'KEY BL', 'CAESQ']
 const BYTES_AFTER_MARKER = 320
+/** Longer base64, such as a notebook's image, is searched only at its ends. */
+const MAX_BASE64_BYTES = 256
 /** Bounds the memory for a file that is full of them. */
 const MAX_TOKENS = 10_000
 
@@ -37,7 +42,8 @@ const tableOf = (pattern: RegExp): Uint8Array =>
 const IS_WORD_BYTE = tableOf(/[\w-]/)
 /** Without those of terminal output, such as backspace and escape. */
 const IS_CONTROL_BYTE = tableOf(/[\u0001-\u0006\u000e-\u001a\u001c-\u001f]/)
-const MARKER_BYTES = MARKERS.map((marker) => Buffer.from(marker))
+const IS_BASE64_BYTE = tableOf(/[A-Za-z0-9+/]/)
+const IS_AUTHORITY_BYTE = tableOf(/[^\s/]/)
 
 /** The search of one file. */
 export class SecretSearch {
@@ -54,8 +60,9 @@ export class SecretSearch {
     this.#hasByteOrderMark ||= this.#tail === undefined && ['fffe', 'feff'].includes(chunk.toString('hex', 0, 2))
     this.isBinary ||= !this.#hasByteOrderMark && looksBinary(chunk)
     if (this.isBinary) return
-    const text = this.#tail === undefined ? chunk : Buffer.concat([this.#tail, chunk])
-    this.#search(excerptOf(text.includes(0) ? withoutNul(text) : text))
+    const text = chunk.includes(0) ? withoutNul(chunk) : chunk
+    this.#search(excerptOf(text))
+    if (this.#tail !== undefined) this.#search(excerptOf(Buffer.concat([this.#tail, text.subarray(0, OVERLAP_BYTES)])))
     this.#tail = Buffer.from(text.subarray(-OVERLAP_BYTES))
   }
 
@@ -102,12 +109,15 @@ function withoutNul(text: Buffer): Buffer {
   return kept.subarray(0, length)
 }
 
-/** The lines that could have a secret. Finding them is several times as fast as a regular expression over all text. */
+/** The parts that could have a secret. Finding them is several times as fast as a regular expression over all text. */
 function excerptOf(text: Buffer): string {
   const ranges = longWords(text)
-  for (const marker of MARKER_BYTES)
-    for (let at = text.indexOf(marker); at !== -1; at = text.indexOf(marker, at + 1))
-      ranges.push([at - 1, at + BYTES_AFTER_MARKER])
+  for (const at of KEY_MARKERS.flatMap((marker) => offsetsOf(text, marker)))
+    ranges.push([at - BYTES_BEFORE_WORD, at + BYTES_AFTER_MARKER])
+  for (const at of offsetsOf(text, '://')) {
+    const end = endOf(text, at + '://'.length, IS_AUTHORITY_BYTE)
+    if (text.subarray(at, end).includes('@')) ranges.push([at, end])
+  }
   const merged: Range[] = []
   for (const range of ranges.sort((a, b) => a[0] - b[0])) {
     const last = merged.at(-1)
@@ -123,16 +133,30 @@ type Range = [start: number, end: number]
 function longWords(text: Buffer): Range[] {
   const ranges: Range[] = []
   for (let start = 0; start + MIN_WORD_LENGTH <= text.length; ) {
-    let end = start + MIN_WORD_LENGTH
-    let at = end - 1
+    let at = start + MIN_WORD_LENGTH - 1
     while (at >= start && IS_WORD_BYTE[text[at]!] === 1) at--
     if (at >= start) {
       start = at + 1
       continue
     }
-    while (end < text.length && IS_WORD_BYTE[text[end]!] === 1) end++
-    ranges.push([start - BYTES_BEFORE_WORD, end + BYTES_AFTER_WORD])
-    start = end + 1
+    const base64End = endOf(text, start, IS_BASE64_BYTE)
+    const wordEnd = endOf(text, start, IS_WORD_BYTE)
+    const isImage = base64End - start > MAX_BASE64_BYTES && base64End > wordEnd
+    ranges.push([start - BYTES_BEFORE_WORD, (isImage ? wordEnd : Math.max(wordEnd, base64End)) + BYTES_AFTER_WORD])
+    start = isImage ? Math.max(wordEnd, base64End - MIN_WORD_LENGTH) : wordEnd
   }
   return ranges
+}
+
+/** The offset of the first byte from `start` on that is not in the table. */
+function endOf(text: Buffer, start: number, table: Uint8Array): number {
+  let end = start
+  while (end < text.length && table[text[end]!] === 1) end++
+  return end
+}
+
+function offsetsOf(text: Buffer, marker: string): number[] {
+  const offsets: number[] = []
+  for (let at = text.indexOf(marker); at !== -1; at = text.indexOf(marker, at + 1)) offsets.push(at)
+  return offsets
 }

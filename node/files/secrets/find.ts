@@ -1,5 +1,5 @@
 /** Finds the secrets in what the packer and the dataset library do not read: single files, and finished archives. */
-import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs'
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -24,8 +24,8 @@ export async function searchPaths(paths: readonly string[]): Promise<Finding[]> 
   const pause = pacer()
   const visit = async (file: string): Promise<void> => {
     await pause()
-    const info: Stats = statSync(bytesOf(file))
-    if (info.isDirectory()) return void findings.push(...(await searchPaths((await filesAt([file])).map(pathOf))))
+    const info = statSync(bytesOf(file))
+    if (info.isDirectory()) for (const inner of await filesAt([file])) await visit(inner.file).catch(skipUnreachable)
     if (!info.isFile()) return
     const stamp = stampOf(info)
     const { secrets } = searched.get(stamp) ?? { secrets: await searchFile(file, buffer, pause) }
@@ -34,10 +34,6 @@ export async function searchPaths(paths: readonly string[]): Promise<Finding[]> 
   }
   for (const path of paths) await visit(path).catch(skipUnreachable)
   return findings
-}
-
-function pathOf({ file }: { file: string }): string {
-  return file
 }
 
 async function searchFile(file: string, buffer: Buffer, pause: ReturnType<typeof pacer>): Promise<Secrets | undefined> {

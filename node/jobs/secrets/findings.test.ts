@@ -58,6 +58,7 @@ const ENCODINGS: Record<string, (text: string) => Buffer> = {
   alone: (text) => Buffer.from(text),
   script: (text) => Buffer.from(`import os\nKEY = '${text}'\nprint(1)\n`),
   notebook: (text) => Buffer.from(JSON.stringify({ cells: [{ outputs: [`key:\n${text}\n`] }] })),
+  'after an image': (text) => Buffer.from(`${`${word(30)}+`.repeat(99)}/${text}`),
   'Latin-1': (text) => Buffer.from(`# für mich\n${text}`, 'latin1'),
   'UTF-16': (text) => Buffer.from(`\uFEFF${'секрет '.repeat(99)}${text}`, 'utf16le'),
   'UTF-16 BE without a mark': (text) => Buffer.from(text, 'utf16le').swap16(),
