@@ -8,6 +8,7 @@ import { DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { CODE_FOLDER } from '../../core/installation.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
 import { needs } from '../../jobs/running/_network.ts'
+import { SENT_FOLDER, sendLine } from '../../lease/environment/packages/supplied.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { connect } from '../client/connect.ts'
 import { callOperation } from '../http/client.ts'
@@ -120,6 +121,21 @@ test("the commit's message, a job that waits, and files for a running job are se
   t.regex((await run(place, `run -d --after first ${PROGRAM}`)).stderr, /error: keys\.py has/)
 })
 
+test("an image's context, a local package and converted examples are named by the user's own file", async (t) => {
+  const copy = `cache/a1/${SENT_FOLDER}/a1/keys.py`
+  const { node, cwd } = await placeWith(t, { 'image/Dockerfile': 'COPY . .', 'image/run.sh': TOKEN, [copy]: TOKEN })
+  const at = (path: string): string => join(cwd, path)
+  const jobs = {
+    'image/run.sh': { image: at('image') },
+    'lib/keys.py': { packages: { text: sendLine({ folder: at('cache/a1'), copyOf: at('lib') }) } },
+    'chats.csv': { data: [{ name: 'training', path: at(copy), convertedFrom: at('chats.csv') }] }
+  }
+  for (const [name, job] of Object.entries(jobs))
+    await t.throwsAsync(node.secrets.check({ ...job, origin: { dirs: [cwd] } }), {
+      message: new RegExp(`^${name} has`)
+    })
+})
+
 test('the API, the dashboard, MCP and both clients get the refusal', async (t) => {
   const place = await placeWith(t, { 'keys.py': TOKEN })
   const { cwd, dataDir, env } = place
@@ -128,7 +144,7 @@ test('the API, the dashboard, MCP and both clients get the refusal', async (t) =
   const call = async (name: string, request: object): Promise<unknown> =>
     await callOperation(socketPath(dataDir), name, request)
   const { file: archive } = await packDirectory(cwd, { into: join(cwd, '../packed') })
-  const { requirements: _, ...asked } = needs
+  const { requirements: _, dataBytes: __, ...asked } = needs
   const job = { name: 'a', command, needs: asked, env: {}, waitMs: 0, dryRun: false, confirm: false }
   for (const source of [{ dir: cwd }, { archive }]) {
     const body = { ...job, source, output: join(cwd, '../out') }
@@ -136,7 +152,7 @@ test('the API, the dashboard, MCP and both clients get the refusal', async (t) =
   }
   const params = await call('POST /v1/uploads', {})
   await call('PUT /v1/uploads/:upload/file', { params, query: { path: 'keys.py' }, body: Buffer.from(TOKEN) })
-  await t.throwsAsync(call('POST /v1/uploads/:upload/run', { params, body: { command } }), refusal)
+  await t.throwsAsync(call('POST /v1/uploads/:upload/run', { params, body: { command: ['true'] } }), refusal)
   const agent = await startAgent(t, cwd, env)
   t.regex(await agent.call('run', { command: command.join(' ') }), refusal.message)
   const client = await connect({ dataDir, start: false })

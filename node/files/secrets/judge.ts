@@ -45,7 +45,7 @@ export class SecretError extends SwarmError {
     const problem = `${someNames(names, MAX_NAMES)}, which other people's machines could read`
     super('SecretError', 'ERR_SECRET', `${problem}, so nothing was sent`)
     const name = secrets.length === 1 ? secrets[0]?.file : 'PATH'
-    this.hint = `remove the secret and pass it with --env, or use --only mine; in .swarmignore, the line ${name} keeps the file here, and !${name} sends it`
+    this.hint = `leave the file out, pass the secret with --env instead, or use --only mine; to send the file, add !${name} to .swarmignore`
     this.problem = problem
     this.secrets = secrets
   }
