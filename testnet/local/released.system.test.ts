@@ -151,7 +151,7 @@ it(`${TITLE} work waits for providers that are updated last, and is then whole`,
     await lab.shows(laptop, ['job', 'show', name], /needs `swarm update`: 0\.8\.0-dev on gpu/)
   await lab.shows(laptop, ['machines'], /gpu .*outdated: needs swarm update/)
   await lab.shows(laptop, ['job', 'result', 'on-deputy'], /runs Swarm 0\.8\.0-dev.*`swarm update`/)
-  const { code, stderr } = await laptop.swarm('run', '--wait=0s', ...SMALL_JOB, '--', 'true')
+  const { code, stderr } = await laptop.swarm('run', ...SMALL_JOB, '--', 'true')
   t.not(code, 0)
   t.regex(stderr, /outdated: .*`swarm update`.*0\.8\.0-dev on gpu/)
 
