@@ -7,6 +7,8 @@ export interface Work {
   command: string
   /** The inputs of a map. Default: one. */
   pieces?: string[] | undefined
+  /** A variable that it takes from the shell. */
+  variable?: string
   /** As in a job file. */
   fields: Record<string, string | number | true>
 }
@@ -89,12 +91,12 @@ export const WITHOUT_JOBS: Record<string, string> = {
   openai: 'has only routes'
 }
 
-function flagsOf({ name, fields }: Work): string[] {
-  return Object.entries<Work['fields'][string]>({ name, ...fields }).map(
+function flagsOf({ name, variable, fields }: Work): string[] {
+  return Object.entries<Work['fields'][string]>({ name, ...(variable && { env: variable }), ...fields }).map(
     ([field, value]) => `--${field.replace(/[A-Z]/g, '-$&').toLowerCase()}${value === true ? '' : `=${value}`}`
   )
 }
 
-function jobOf({ command, fields }: Work): object {
-  return { command, ray: 'none', ...fields }
+function jobOf({ command, variable, fields }: Work): object {
+  return { command, ray: 'none', ...(variable && { env: { [variable]: null } }), ...fields }
 }
