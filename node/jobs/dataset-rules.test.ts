@@ -1,5 +1,6 @@
 import test from 'ava'
 import { jobAddress } from '../files/data/address.ts'
+import { NO_SECRET_RULES } from './_no-dataset-rules.ts'
 import { type JobWithRules, rulesOfJob } from './people/audience-rules.ts'
 import { DatasetGuard, type DatasetGuardOptions } from './running/requester/dataset-guard.ts'
 import type { SentInputs } from './running/requester/lineage.ts'
@@ -21,6 +22,7 @@ function open({ only = 'anyone', view = {}, origin = {}, uses = [OPEN, SCANS] })
   }
   const guard = new DatasetGuard({
     rulesOf,
+    secrets: NO_SECRET_RULES,
     parts: {
       config: { dataDir: '/nonexistent' },
       library: { names: () => [OPEN, SCANS] },

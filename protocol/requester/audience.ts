@@ -19,6 +19,12 @@ export function friendOf({ friends, friendsProviders = {} }: Contacts, peer: Pee
   return ownValue(friends, peer) ?? ownValue(friendsProviders, peer)
 }
 
+/** The user's machines, and those of friends and their join tokens, without banned ones. */
+export function contactPeers({ mine, friends, friendsProviders, banned }: Contacts): PeerId[] {
+  const peers = new Set([...mine, ...Object.keys({ ...friends, ...friendsProviders })])
+  return [...peers].filter((peer) => !banned.includes(peer))
+}
+
 /** Whether the default is all that restricts a job. */
 export function hasOnlyDefault({ confinedTo }: Contacts, rules: readonly AudienceRule[] = []): boolean {
   return confinedTo === undefined && rules.length > 0 && chosenRules(rules).length === 0

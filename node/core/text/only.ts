@@ -9,6 +9,12 @@ import { PEER_ID } from './peer-id.ts'
 export const ANYONE = 'anyone'
 
 /**
+ * What a workload stores in place of the setting, if the default kept strangers out at its start. It is wider than
+ * `friends` by the machines of their join tokens. No user can write it, since a name has no space.
+ */
+export const KEPT_DEFAULT = 'the default'
+
+/**
  * Where jobs go while the user has chosen no rule. Whoever joins a private network has chosen its members, and joining
  * the open one says that it includes strangers. Other networks admit anybody who is nearby or knows an address.
  */
@@ -39,9 +45,11 @@ export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/
  */
 export function isWithin(rule: string, limit: string): boolean {
   const allowed = wordsOf(limit)
-  const isFriend = (word: string): boolean => word !== ANYONE && !PEER_ID.test(word) && !isMemberEntry(word)
   if (allowed.join() === ANYONE) return true
-  return wordsOf(rule).every((word) => allowed.includes(word) || (allowed.includes('friends') && isFriend(word)))
+  const allowsFriends = allowed.includes('friends') || limit === KEPT_DEFAULT
+  const isFriend = (word: string): boolean =>
+    word !== ANYONE && word !== KEPT_DEFAULT && !PEER_ID.test(word) && !isMemberEntry(word)
+  return wordsOf(rule).every((word) => allowed.includes(word) || (allowsFriends && isFriend(word)))
 }
 
 /** Returns the stricter rule, or undefined if neither includes the other. */

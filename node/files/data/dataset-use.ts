@@ -25,8 +25,8 @@ export interface JobOrigin {
   /** The paths where the workload stores the job's results. */
   results?: string[]
   /**
-   * The value of the node's `only` setting (the allowed providers) when the workload was submitted. Absent for a job
-   * without a workload.
+   * The value of the node's `only` setting (the allowed providers) when the workload was submitted, or
+   * `KEPT_DEFAULT`. Absent for a job without a workload.
    */
   setting?: string | undefined
   /** A file with a known secret, for which only the user's own machines may get the job. */

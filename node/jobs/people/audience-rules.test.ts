@@ -1,6 +1,7 @@
 import test from 'ava'
 import { audienceOf } from '../../../protocol/requester/audience.ts'
-import { type JobWithRules, type RuleContext, rulesOfJob } from './audience-rules.ts'
+import { KEPT_DEFAULT } from '../../core/text/only.ts'
+import { DEFAULT_RULE, type JobWithRules, type RuleContext, rulesOfJob } from './audience-rules.ts'
 
 const PEER = `12D3KooW${'x'.repeat(44)}`
 const contacts = { mine: ['me'], friends: { a: 'anna', b: 'ben' }, banned: [] }
@@ -20,6 +21,12 @@ const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp
   [{ only: 'anyone', datasets: [{ name: 'open' }, { name: 'scans', only: 'ben' }] }, {}, 'b'],
   [{ origin: { setting: 'anna' } }, { setting: 'friends' }, 'a'],
   [{ origin: { setting: 'friends' } }, { setting: 'anna' }, 'a'],
+  [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anyone' }, 'me a b'],
+  [{ origin: { setting: KEPT_DEFAULT } }, {}, 'me a b'],
+  [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anna' }, 'a'],
+  [{ only: 'anyone', origin: { setting: KEPT_DEFAULT } }, { defaultRule: DEFAULT_RULE }, 'anyone'],
+  [{ origin: { setting: '' } }, { defaultRule: DEFAULT_RULE }, 'me a b'],
+  [{ origin: { setting: '' } }, { setting: 'anyone' }, 'anyone'],
   [{ only: 'ben,removed', origin: { setting: 'anna' } }, {}, 'b'],
   [{ only: 'attested', origin: { setting: '' } }, {}, ''],
   [{ only: 'mine' }, { isProvider: true }, 'me'],

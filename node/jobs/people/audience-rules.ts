@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { ANYONE, isMemberEntry, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { ANYONE, isMemberEntry, isWithin, KEPT_DEFAULT, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { claimAdvice } from './claimed-names.ts'
@@ -113,6 +113,11 @@ export interface RuleContext {
   claimants?: (name: string) => PeerId[]
 }
 
+/** What a workload or a deferred job stores at its submission, so that a wider setting does not affect it later. */
+export function settingToKeep({ only, defaultRule }: Pick<RuleContext, 'defaultRule'> & { only: string }): string {
+  return defaultRule === undefined ? only : KEPT_DEFAULT
+}
+
 /**
  * All rules of a job. In stored rules, a name that is no longer a friend or member matches nobody, and the other names
  * still apply.
@@ -126,13 +131,15 @@ export function rulesOfJob(
   if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, claimants)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
-  // A workload that started with a setting keeps it, so it needs no default.
+  // A workload stores nothing if it started in 0.8.0, or in a network that needed no default.
   const obeysDefault = only === undefined ? !workloadSetting : withinSetting
   const rules = [
     parseRule(only ?? ANYONE),
     obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
     obeysDefault ? defaultRule : undefined,
-    parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
+    settingAtStart === KEPT_DEFAULT
+      ? DEFAULT_RULE
+      : parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
     origin?.secretIn === undefined ? undefined : parseRule('mine', `the secret in ${origin.secretIn} (only mine)`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)

@@ -38,7 +38,7 @@ test('a stranger gets a job only if the user says so, and the refusal says how',
   const { network, run } = await setUp(t)
   const stranger = await network.start('stranger', 'provider')
   const me = await network.start('me', 'requester', {}, DEFAULTS)
-  const refused = await run(me)
+  const refused = await run(me, { waitMs: 0 })
   t.is(refused.outcome?.cause, 'no-provider')
   t.regex(refused.outcome?.restriction ?? '', /swarm invite NAME.*--only anyone/)
   t.deepEqual(await stranger.history(refused.job), [])
@@ -49,7 +49,9 @@ test('a stranger gets a job only if the user says so, and the refusal says how',
   const placed = await run(me)
   t.like(placed, { members: [{ peer: anna.peer }], restrictedBy: undefined })
   t.deepEqual(await stranger.history(placed.job), [])
+  const origin = { setting: me.datasetRules.settingFor({}) }
   me.people.only = 'anyone'
+  t.deepEqual((await me.datasetRules.check({ origin })).audience, [me.peer, anna.peer], 'a workload keeps the default')
   t.like(await run(me), { members: [{ peer: stranger.peer }] })
 })
 
@@ -64,6 +66,19 @@ test('a friend wins equal bids where strangers are allowed', async (t) => {
     const { members } = await run(me, { dryRun: true })
     t.is(members[0]?.peer, anna.peer)
   }
+})
+
+test("a job that allows strangers waits for a friend's paused machine, which has no advert and no topic", async (t) => {
+  const { network, submit } = await setUp(t)
+  const anna = await network.start('anna', 'provider', {}, { allow: 'friends' })
+  const me = await network.start('me', 'requester')
+  anna.provider.pause()
+  await befriend(me, anna)
+  const job = await submit(me, { waitMs: WAIT_MS })
+  const isAnswered = async (): Promise<boolean> => (await me.history(job)).some(({ event }) => event === 'job:refused')
+  t.true(await until(async () => me.job(job).outcome !== undefined || (await isAnswered()), WAIT_MS))
+  anna.provider.resume()
+  t.like(await me.wait(job), { members: [{ peer: anna.peer }] })
 })
 
 for (const kind of ['private', 'open'])
@@ -99,7 +114,7 @@ test("the machines of a friend's token count until she revokes it, also while sh
   me = await network.start('me', 'requester', {}, DEFAULTS)
   t.like(await run(me), { members: [{ peer: pod.peer, relation: 'friend' }] })
   // A rule that the user has written does not grow.
-  t.is((await run(me, { only: 'friends' })).outcome?.cause, 'no-provider')
+  t.is((await run(me, { only: 'friends', waitMs: 0 })).outcome?.cause, 'no-provider')
   me.people.ban('anna')
   t.is(me.people.relationOf(pod.peer), 'stranger')
   me.people.unban('anna')
@@ -124,7 +139,8 @@ test('a job that was queued without a rule gets the default, unless it allows an
   await stop('other')
 
   const stranger = await network.start('stranger', 'provider')
-  me = await network.start('me', 'requester', {}, DEFAULTS)
+  // A setting that was chosen meanwhile must not lift the default.
+  me = await network.start('me', 'requester', {}, { only: 'friends' })
   t.true(
     await until(async () => (await stranger.history(open)).length > 0, WAIT_MS),
     me.job(open).outcome?.detail ?? me.job(open).phase

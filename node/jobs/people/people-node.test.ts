@@ -172,3 +172,12 @@ test("a friend's address is remembered only from an open outbound connection", a
     t.is(node.connected.length, Number(connected))
   }
 })
+
+// A job that allows strangers asks these directly, since a paused one has neither an advert nor a topic.
+test("the connected machines include those of a friend's tokens", async (t) => {
+  const { node, people, peers } = await open(t)
+  people.befriend('anna', { peer: ANNA, addrs: [] })
+  people.setProviders(ANNA, ['her pod'])
+  peers.push({ peer: 'her pod', connected: true }, { peer: 'stranger', connected: true })
+  t.deepEqual(node.connected, [{ peer: 'her pod', name: 'anna' }])
+})

@@ -108,8 +108,13 @@ export class PeopleNode {
 
   /** The rule that takes the place of `only` until the owner has chosen one, if this network needs it. */
   get defaultRule(): AudienceRule | undefined {
+    return this.#only === '' ? this.ruleForOldJobs : undefined
+  }
+
+  /** The rule for jobs that have none, because they were submitted in another network or by 0.8.0. */
+  get ruleForOldJobs(): AudienceRule | undefined {
     const { network, isPrivate } = this.#options
-    return this.#only === '' && defaultOnly(network, isPrivate) !== ANYONE ? DEFAULT_RULE : undefined
+    return nameKey(this.#only) === ANYONE || defaultOnly(network, isPrivate) === ANYONE ? undefined : DEFAULT_RULE
   }
 
   /**
@@ -407,11 +412,12 @@ export class PeopleNode {
     return joined && `you (${joined.token})`
   }
 
-  /** The machines of friends that are connected now, with their owners' names. */
+  /** The machines of friends and of join tokens that are connected now, with their owners' names. */
   get connected(): Array<{ peer: PeerId; name: string }> {
     const hosts = [
       ...this.#options.hosts(),
-      ...this.#options.ownTokens.machines.map(({ peer, name }) => ({ peer, name }))
+      ...this.#options.ownTokens.machines.map(({ peer, name }) => ({ peer, name })),
+      ...Object.entries(this.#options.people.friendsProviders ?? {}).map(([peer, name]) => ({ peer, name }))
     ]
     const connected = new Set(this.#options.p2p.peers().flatMap((view) => (view.connected ? view.peer : [])))
     for (const peer of this.banned) connected.delete(peer)

@@ -2,7 +2,7 @@
  * Keeps privacy restrictions in force for the jobs of a workload: `--only` (which providers may run a job), `--forget`
  * (providers retain nothing of it), and the provider restrictions of datasets.
  */
-import { ANYONE, isWithin } from '../../core/text/only.ts'
+import { ANYONE, isWithin, KEPT_DEFAULT } from '../../core/text/only.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ProgramJob } from './program-job.ts'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
@@ -29,6 +29,10 @@ export function restrictions(rules: Iterable<string>): { restrictedBy?: string[]
 /** The providers that a job may use: its `--only`, or else the setting `only` at the time of its submission. */
 export function allowedProvidersOf({ only, origin }: ProgramJob): string {
   return only ?? (origin?.setting || ANYONE)
+}
+
+function hasChosenSetting({ origin: { setting = '' } = {} }: ProgramJob): boolean {
+  return setting !== '' && setting !== KEPT_DEFAULT
 }
 
 /** A training job gets its service's model and variables, so by default it is as private as the service. */
@@ -72,10 +76,11 @@ export function assertRestrictionsKept(
   }
   // A setting that the user has chosen replaces an earlier setting, but not an earlier `--only`.
   const isWidened = (job: ProgramJob): boolean =>
-    (job.only !== undefined || !current.origin?.setting) &&
+    (job.only !== undefined || (hasChosenSetting(job) && !hasChosenSetting(current))) &&
     !isWithin(allowedProvidersOf(current), allowedProvidersOf(job))
+  const wider = hasChosenSetting(current) ? allowedProvidersOf(current) : ANYONE
   if (current.only === undefined && previous.every(isWidened))
-    refuse(`--only ${allowedProvidersOf(first)}`, `allow other providers with --only ${allowedProvidersOf(current)}`)
+    refuse(`--only ${allowedProvidersOf(first)}`, `allow other providers with --only ${wider}`)
   if (current.needs.forget !== true && previous.every(({ needs }) => needs.forget === true))
     refuse('--forget', 'choose another name')
 }

@@ -5,6 +5,7 @@
 import { MAX_BUSY_MS, MAX_DIRECT_OFFERS, MAX_QUEUES, WAITING_MS, ENOUGH_BIDS } from '../../limits.ts'
 import type { PeerId, Refusal } from '../../messages/messages.ts'
 import { debtorsFor } from '../introductions.ts'
+import { contactPeers } from '../audience.ts'
 import { type Job, queuedAt } from '../job.ts'
 import { payingNeeds } from '../payment/allowance.ts'
 import type { JobLive, Parking } from '../state.ts'
@@ -50,8 +51,7 @@ export function peersToRefresh(transition: Transition, job: Job): PeerId[] | und
   if (parked === undefined || transition.at.monoMs >= parked.untilMonoMs) return undefined
   if (foundBusy?.fitKey !== fitKey(transition, job) || !isRecent(transition, foundBusy)) return undefined
   // Own machines and friends get waiting work as soon as they come online.
-  const { mine, friends } = transition.state.contacts
-  return [...parked.peers, ...mine, ...Object.keys(friends)]
+  return [...parked.peers, ...contactPeers(transition.state.contacts)]
 }
 
 /** Most providers know a parked job only by the attempt of its last search. Each of them may call it once. */

@@ -22,7 +22,7 @@ export async function only(invocation: Invocation<object>): Promise<void> {
   if (output.json) return printJson(output, setting)
   if (who === undefined) return output.out.line(plain(await effectiveOnly(client)))
   output.err.line(
-    `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep a setting that they started with`
+    `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
   )
 }
 

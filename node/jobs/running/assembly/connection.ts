@@ -1,4 +1,5 @@
 /** Assembles a node's networking: libp2p, reachability detection and the tunnel relay. */
+import { contactPeers } from '../../../../protocol/requester/audience.ts'
 import { join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
@@ -74,10 +75,7 @@ export async function connect(
       maintainers.attach(node)
       managed.attach(node)
     },
-    contacts: () => {
-      const { mine, friends, friendsProviders, banned } = link.stateOf().requester.contacts
-      return [...mine, ...Object.keys({ ...friends, ...friendsProviders })].filter((peer) => !banned.includes(peer))
-    },
+    contacts: () => contactPeers(link.stateOf().requester.contacts),
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
       twins.recordAdvert(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })

@@ -13,7 +13,7 @@ import type { DatasetUse } from '../../../files/data/dataset-use.ts'
 import type { DatasetRules, PlannedJob, Restriction, WiderJob } from '../../dataset-rules.ts'
 import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import { parseRule, restrictionField, rulesOfDatasets } from '../../people/audience-rules.ts'
+import { parseRule, restrictionField, rulesOfDatasets, settingToKeep } from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
@@ -40,9 +40,9 @@ export function reportAddedRules(
   for (const job of jobs) {
     const { datasets = [], allowsAnyone = false } = files.get(job) ?? {}
     const { spec, state } = interpreter.state.requester.jobs[job] ?? {}
-    // The job may have been submitted in another network, such as a private one.
     const needsDefault = state !== JobState.ended && spec?.only === undefined && !allowsAnyone
-    const rules = [...rulesOfDatasets(datasets), ...(needsDefault && people.defaultRule ? [people.defaultRule] : [])]
+    const added = needsDefault ? people.ruleForOldJobs : undefined
+    const rules = [...rulesOfDatasets(datasets), ...(added === undefined ? [] : [added])]
     if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
   }
 }
@@ -60,7 +60,7 @@ export class DatasetGuard implements DatasetRules {
    */
   settingFor({ only }: PlannedJob): string {
     const { people } = this.#options.parts
-    if (only === undefined) return people.only
+    if (only === undefined) return settingToKeep(people)
     people.checkRule(only)
     return ''
   }

@@ -13,6 +13,7 @@ import type { SwarmNode } from '../../node.ts'
 import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
+import { settingToKeep } from '../../people/audience-rules.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import { type EarlierJobs, omittedResultWarnings } from './earlier-jobs.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
@@ -129,9 +130,8 @@ export class Submitter {
     const { node, earlier } = this.#options
     const { files, people, datasetCopies, stopping } = this.#parts
     const options = { ...this.#submitOptions(), id, copiesDir: datasetCopies.dirOf(id.job) }
-    // Pin the node's default provider restriction (its `only` setting), so that widening it later does not affect this
-    // job.
-    const origin = requested.only === undefined ? { setting: people.only, ...requested.origin } : requested.origin
+    const origin =
+      requested.only === undefined ? { setting: settingToKeep(people), ...requested.origin } : requested.origin
     return await withSnapshot({ ...requested, origin }, node, options, async (snapshot, source) => {
       const packed = await packJob(await earlier.withResults(snapshot), options, signal)
       const priced = await pinPrices(node, snapshot, audienceOf(people.contacts, packed.spec.only))
