@@ -122,6 +122,8 @@ class Bench {
       onFault: (error) => this.onFault(error),
       now: () => this.now + this.jumpMs,
       monoMs: () => this.now,
+      // Only `pass` reviews. It would skip its measurement of the disk while a timer's review takes one.
+      tickMs: DAY_MS,
       launch: async () => this.#sandbox()
     })
     host.start()
@@ -350,7 +352,16 @@ for (const [title, user, change, outcome] of ENDINGS)
     t.is(bench.calls.includes(ControlPath.cancel), outcome === 'deleted')
     const code = await bench.refusal('sync', user)
     t.is(code === 'unknown' || code === 'not-allowed', outcome === 'deleted', 'the user hears whether it is gone')
+    t.is((await bench.refusal('logout', user)) === 'failed', outcome === 'stopped', 'a stopped one keeps its logins')
   })
+
+test('a logout wakes an idle deputy', async (t) => {
+  const bench = new Bench(t)
+  await bench.use()
+  await bench.pass(10 * MINUTE_MS)
+  t.is(await bench.refusal('logout'), undefined)
+  t.deepEqual(bench.calls.slice(-2), [ControlPath.start, ControlPath.logout])
+})
 
 test('beyond its quota, a deputy loses its network, and then stops', async (t) => {
   const bench = new Bench(t)
@@ -368,6 +379,7 @@ test('beyond its quota, a deputy loses its network, and then stops', async (t) =
   t.deepEqual(await store(0.5), [true, 1])
   t.deepEqual(await store(2), [false, 0])
   t.is(await bench.refusal('session'), 'failed')
+  t.is(await bench.refusal('logout'), 'failed')
 })
 
 test('a deputy with a damaged record says why it waits, and is deleted if its user never returns', async (t) => {

@@ -41,6 +41,7 @@ export interface DeputyHostOptions {
   launch?: HostedDeputyOptions['launch']
   now?: () => number
   monoMs?: () => number
+  tickMs?: number
 }
 
 export class DeputyHost {
@@ -57,10 +58,10 @@ export class DeputyHost {
   }
 
   start(): void {
-    const { node } = this.#options
+    const { node, tickMs = TICK_MS } = this.#options
     for (const user of namesIn(this.#folder).filter((name) => /^\w+$/.test(name))) this.#add(user)
     this.#cleanup.defer(node.peerServices.serve(SERVICE_KEY, (connection, from) => void this.#serve(connection, from)))
-    this.#cleanup.use(setInterval(() => void this.review(), TICK_MS).unref())
+    this.#cleanup.use(setInterval(() => void this.review(), tickMs).unref())
     void this.review()
   }
 

@@ -22,9 +22,18 @@ const reportWith = (fields: object): DeputyReport =>
 function setUp(t: ExecutionContext) {
   const dataDir = mkdtempSync(join(tmpdir(), 'swarm-deputy-'))
   t.teardown(() => rmSync(dataDir, { recursive: true }))
-  const world = { now: 0, isOnline: true, isFrozen: false, exists: false, report: reportWith({}), log: [] as string[] }
+  const world = {
+    now: 0,
+    isOnline: true,
+    isFrozen: false,
+    isStopped: false,
+    exists: false,
+    report: reportWith({}),
+    log: [] as string[]
+  }
   const respond = ({ type }: HostRequest): HostResponse => {
     world.log.push(type)
+    if (world.isStopped) return { refusal: { code: 'failed', message: 'cannot run your deputy' } }
     if (type === 'use' || type === 'remove') world.exists = type === 'use'
     if (type === 'offer' || type === 'remove') return { terms: TERMS }
     return world.exists ? { terms: TERMS, report: world.report } : { refusal: { code: 'unknown', message: 'has none' } }
@@ -145,4 +154,14 @@ test('a former host is told within seconds of its return, also after a restart',
   restart().start()
   world.isOnline = true
   t.true(await until(() => !world.exists, 60_000))
+})
+
+test('a logout names a host that has stopped the deputy, until that host confirms', async (t) => {
+  const { world, deputy } = setUp(t)
+  await deputy.use('tower')
+  world.isStopped = true
+  t.like(await deputy.logOut(), [{ name: 'tower', isConfirmed: false }])
+  t.regex(String((await deputy.view())?.warnings), /tower has not confirmed your logout/)
+  world.isStopped = false
+  t.like(await deputy.logOut(), [{ name: 'tower', isConfirmed: true }])
 })
