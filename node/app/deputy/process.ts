@@ -128,7 +128,7 @@ async function runNode(
 }
 
 async function unfinishedJobs(node: SwarmNode, client: ApiClient, dataDir: string): Promise<JobSources[]> {
-  const running = (await new NodeWork(client).workloads()).filter(({ endedAt }) => endedAt === undefined)
+  const running = await new NodeWork(client).runningWorkloads()
   const saved = await Promise.all(running.map(async (workload) => await savedJobs(dataDir, workload)))
   return [...saved.flat(), ...(await node.sourcesInUse())]
 }

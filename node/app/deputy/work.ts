@@ -60,24 +60,32 @@ export class NodeWork {
 
   /** What the user submitted. The jobs and maps of a workload are part of it. */
   async list(): Promise<Work[]> {
-    const workloads = await this.workloads()
+    const workloads = await this.#workloads()
     const jobs = (await this.#jobs()).filter(({ parent, dryRun }) => parent === undefined && dryRun !== true)
-    return [...jobs.map(jobWork), ...workloads]
+    return [...jobs.map(jobWork), ...workloads.submitted]
   }
 
-  async workloads(): Promise<Work[]> {
+  /** Includes the map of a step, which the user can resume after its pipeline has ended. */
+  async runningWorkloads(): Promise<WorkId[]> {
+    const { submitted, ofSteps } = await this.#workloads()
+    return [...submitted, ...ofSteps].filter(({ endedAt }) => endedAt === undefined)
+  }
+
+  async #workloads(): Promise<Record<'submitted' | 'ofSteps', Work[]>> {
     const { maps } = await responseJson(this.#client.maps.$get())
     const { studies } = await responseJson(this.#client.studies.$get())
     const { steps: pipelines } = await responseJson(this.#client.steps.$get())
     const steps = pipelines.flatMap((pipeline) => pipeline.steps)
-    const ownMaps = maps.filter(
-      ({ name, output }) => !steps.some((step) => step.map === name && step.output === output)
+    const allMaps = maps.map((view) => workloadWork('map', mapRow(view), view.output))
+    const ofSteps = allMaps.filter(({ name, output }) =>
+      steps.some((step) => step.map === name && step.output === output)
     )
-    return [
-      ...ownMaps.map((view) => workloadWork('map', mapRow(view), view.output)),
+    const submitted = [
+      ...allMaps.filter((map) => !ofSteps.includes(map)),
       ...studies.map((view) => workloadWork('study', studyRow(view), view.output)),
       ...pipelines.map((view) => workloadWork('pipeline', pipelineRow(view), view.output))
     ]
+    return { submitted, ofSteps }
   }
 
   /** What needs the node, although it may belong to no running work. */
