@@ -14,7 +14,7 @@ import type { HostLink } from './host-link.ts'
 import { DeputyObstacleError } from './local-rules.ts'
 import type { NeededLogins } from './needed-logins.ts'
 import { sourcesOf } from './sources.ts'
-import type { Admission, Footprint, Logins } from './wire.ts'
+import type { Admission, Footprint } from './wire.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
 const LOGIN_NAMES: Readonly<Record<LoginKind, string>> = {
@@ -36,10 +36,13 @@ export class DeputyAdmission {
 
   /**
    * @param footprint of the files that would be uploaded
-   * @returns the logins to send with the work
+   * @returns what to `give` once the work's files have arrived
    * @throws DeputyObstacleError, or the deputy's refusal
    */
-  async admit(jobs: ReadonlyArray<JobSources & { apt?: string }>, footprint?: Footprint): Promise<Logins | undefined> {
+  async admit(
+    jobs: ReadonlyArray<JobSources & { apt?: string }>,
+    footprint?: Footprint
+  ): Promise<NeededLogins | undefined> {
     const sources = sourcesOf(jobs)
     const needed = Object.values(sources).some((list: unknown[]) => list.length > 0)
       ? await (await import('./needed-logins.ts')).findNeededLogins(sources, this.#local.config, this.#invocation.env)
@@ -52,7 +55,13 @@ export class DeputyAdmission {
     }
     await this.#link.call('POST', '/admission', JSON.stringify(admission))
     await this.#checkAgreed(needed?.purposes ?? [])
-    return needed?.logins
+    return needed
+  }
+
+  /** An upload can take long, and the user may have logged out meanwhile. @throws DeputyObstacleError */
+  async give({ logins, purposes }: NeededLogins): Promise<void> {
+    await this.#checkAgreed(purposes)
+    await this.#link.call('PUT', '/logins', JSON.stringify(logins))
   }
 
   /** One question covers all kinds of login that the user has not decided on. Her answer lasts until she logs out. */

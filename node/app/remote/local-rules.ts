@@ -25,8 +25,8 @@ export class DeputyObstacleError extends UsageError {
   /** A clause that follows "because". */
   readonly reason: string
 
-  constructor(reason: string) {
-    super(`your deputy cannot take this work, because ${plain(reason)}`, 'submit it on this machine')
+  constructor(reason: string, hint = 'submit it on this machine') {
+    super(`your deputy cannot take this work, because ${plain(reason)}`, hint)
     this.reason = reason
   }
 }

@@ -6,13 +6,14 @@ import type { Config } from '../../core/config/index.ts'
 import type { LoginKind } from '../../deputies/own/schema.ts'
 import { parseBucketUrl } from '../../files/buckets/address.ts'
 import { readAwsSettings } from '../../files/buckets/aws-settings.ts'
-import { DeniedError } from '../../files/buckets/errors.ts'
+import { BucketError, BucketErrorCode, DeniedError } from '../../files/buckets/errors.ts'
 import { listBucket } from '../../files/buckets/listing.ts'
 import type { BucketLogin } from '../../files/buckets/logins.ts'
 import { S3Client } from '../../files/buckets/s3-client.ts'
 import { AllowedRegistries } from '../../files/images/images.ts'
 import { findLogin, type Login, loginText } from '../../files/images/login.ts'
 import { parseImageName } from '../../files/images/name.ts'
+import { registryCertificates } from '../../files/images/own-registries.ts'
 import { Registry } from '../../files/images/registry.ts'
 import { Models } from '../../files/models/models.ts'
 import { personalToken } from '../../files/models/named-hub.ts'
@@ -38,7 +39,7 @@ interface Context extends NeededLogins {
   env: NodeJS.ProcessEnv
 }
 
-/** @throws DeputyObstacleError if a login does not open its source, UnsupportedOnHostError */
+/** @throws DeputyObstacleError if a source cannot be read, UnsupportedOnHostError */
 export async function findNeededLogins(
   { buckets, urls, models, images }: Sources,
   config: Context['config'],
@@ -63,11 +64,18 @@ async function addBuckets({ logins, purposes, servers, env }: Context, buckets: 
   const { keys, ...anonymous } = await readAwsSettings(env)
   if (anonymous.caBundle !== undefined)
     throw new UnsupportedOnHostError(`the CA bundle ${anonymous.caBundle}`, 'submit it on this machine')
-  for (const { url, isWritten } of buckets) {
-    const needsKeys = keys !== undefined && (isWritten || (await tryBucket(url, anonymous, env)) !== 'read')
+  for (const { url, isWritten, mayBeEmpty, endpoint = anonymous.endpoint } of buckets) {
+    if (endpoint !== anonymous.endpoint)
+      throw new DeputyObstacleError(
+        `it reads ${url} at ${endpoint || 'AWS'}, and this shell's AWS settings are for another server`,
+        'set AWS_PROFILE or AWS_ENDPOINT_URL as when you submitted it'
+      )
+    let outcome = isWritten ? undefined : await tryBucket(url, anonymous, env)
+    const needsKeys = keys !== undefined && outcome !== 'read'
     const login = needsKeys ? { ...anonymous, keys } : anonymous
-    // An earlier job may still have to write the objects, so only a denial counts.
-    if (needsKeys && !isWritten && (await tryBucket(url, login, env)) === 'denied') throw unreadable(url)
+    if (needsKeys && !isWritten) outcome = await tryBucket(url, login, env)
+    // A server that this machine cannot reach may be in the host's network.
+    if (outcome === 'denied' || (outcome === 'refused' && !mayBeEmpty)) throw unreadable(url)
     if (needsKeys) purposes.push({ kind: 'bucket', source: url })
     logins.buckets.push({ url, login })
     servers.push(bucketClient(url, login, env).urlOf().origin)
@@ -78,14 +86,15 @@ async function tryBucket(
   url: string,
   login: BucketLogin,
   env: NodeJS.ProcessEnv
-): Promise<'read' | 'denied' | 'failed'> {
+): Promise<'read' | 'denied' | 'refused' | 'failed'> {
   using cleanup = new DisposableStack()
   const client = bucketClient(url, login, env, (web) => cleanup.defer(() => web.close()))
   try {
     await listBucket(client, parseBucketUrl(url).key, AbortSignal.timeout(CHECK_TIMEOUT_MS))
     return 'read'
   } catch (error) {
-    return error instanceof DeniedError ? 'denied' : 'failed'
+    if (error instanceof DeniedError) return 'denied'
+    return error instanceof BucketError && error.code === BucketErrorCode.refused ? 'refused' : 'failed'
   }
 }
 
@@ -121,6 +130,8 @@ async function addModel(
 
 async function addImage({ logins, purposes, servers, config, env }: Context, image: string): Promise<void> {
   const name = parseImageName(image)
+  if (registryCertificates(name.host, env).length > 0)
+    throw new UnsupportedOnHostError(`your certificate for ${name.host}`, 'submit it on this machine')
   const login = await findLogin(name, env)
   const isPlain = new AllowedRegistries(config.images).isPlain(name.host)
   const offered: Login[] = []
@@ -141,5 +152,5 @@ async function addImage({ logins, purposes, servers, config, env }: Context, ima
 
 /** The submission on this machine then says what is wrong. */
 function unreadable(source: string): Error {
-  return new DeputyObstacleError(`your login does not open ${source}`)
+  return new DeputyObstacleError(`this shell cannot read ${source}`, 'check that name, and your login')
 }

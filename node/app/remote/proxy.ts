@@ -24,12 +24,13 @@ import type { JobContents } from '../http/exposure.ts'
 import type { DeputyAdmission } from './deputy-admission.ts'
 import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
+import type { NeededLogins } from './needed-logins.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
 import { footprintOf } from './snapshot-store.ts'
 import { partsOf, type Submission } from './submission.ts'
 import { UnsupportedOnHostError, Upload } from './upload.ts'
-import { type Collected, type FileEntry, type Logins, SUBMISSION, withArgument } from './wire.ts'
+import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
@@ -111,7 +112,7 @@ export class HostProxy {
   }
 
   async #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { link, rules } = this.#options
+    const { link, rules, admission } = this.#options
     const { method = 'GET', url = '' } = request
     const route = `${method} ${url.split('?')[0]}`
     const disconnected = new AbortController()
@@ -128,13 +129,13 @@ export class HostProxy {
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
     }
     if (link.isDeputy && REMOVAL_ROUTE.test(route)) await this.#downloadBeforeRemoval(url)
-    // Commands offer every login that they find. A deputy gets only those that `DeputyAdmission` returns.
+    // Commands offer every login that they find. A deputy gets only those that `DeputyAdmission` gives it.
     if (link.isDeputy && LOGIN_ROUTE.test(route)) return void response.end(JSON.stringify({ kept: true }))
     const { upload, logins } = SUBMISSION.test(route)
       ? await this.#upload(body as Submission, disconnected.signal)
       : { upload: undefined, logins: await this.#loginsFor(route, url, body) }
     const hostBody = JSON.stringify(await this.#rewriteBodyForHost(route, body))
-    if (logins !== undefined) await link.call('PUT', '/logins', JSON.stringify(logins))
+    if (logins !== undefined) await admission?.give(logins)
     if (upload !== undefined) this.mayHaveSubmitted = true
     const hostResponse = await link.send(method, url, hostBody, disconnected.signal)
     // 500 and 503 can also mean that the host's node stopped halfway.
@@ -182,7 +183,7 @@ export class HostProxy {
   }
 
   /** A deputy deletes logins when work ends, so requests that take up ended work need them again. */
-  async #loginsFor(route: string, path: string, body: unknown): Promise<Logins | undefined> {
+  async #loginsFor(route: string, path: string, body: unknown): Promise<NeededLogins | undefined> {
     const { link, admission } = this.#options
     const { uploadTo } = (body ?? {}) as JobSources
     if (RESULT_ROUTE.test(route) && uploadTo !== undefined) return await admission?.admit([{ uploadTo }])
@@ -191,11 +192,11 @@ export class HostProxy {
     // The user's token goes only to her own hub, whichever the host names.
     const hub = namedHub(process.env)
     return await admission.admit(
-      jobs.map(({ image, data = [] }) => ({ image, data: data.map((set) => ({ path: set.path, hub })) }))
+      jobs.map(({ image, data = [] }) => ({ image, data: data.map((set) => ({ ...set, hub })) }))
     )
   }
 
-  async #upload(body: Submission, signal: AbortSignal): Promise<{ upload: Upload; logins: Logins | undefined }> {
+  async #upload(body: Submission, signal: AbortSignal): Promise<{ upload: Upload; logins: NeededLogins | undefined }> {
     const { link, rules, admission, note } = this.#options
     this.followCommand = undefined
     // The jobs of maps, studies and pipelines notify nobody.
