@@ -118,7 +118,7 @@ export class LocalRules {
     if (findings.length === 0) return []
     const { allowed } = await this.allowSecrets([])
     const secrets = await unallowedSecrets(findings, dirs, new Set(allowed))
-    if (secrets.length > 0) throw new SecretError(secrets)
+    if (secrets.length > 0) throw new SecretError(secrets, dirs)
     return findings.map(idOf)
   }
 

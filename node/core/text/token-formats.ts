@@ -13,7 +13,11 @@ interface Format {
 }
 
 const TOKEN_FORMATS = {
-  huggingFace: { name: 'a Hugging Face token', pattern: /hf_(?:oauth_[\w.-]{20,}|[A-Za-z0-9]{20,})/ },
+  huggingFace: {
+    name: 'a Hugging Face token',
+    pattern: /hf_(?:oauth_[\w.-]{20,}|[A-Za-z0-9]{20,})/,
+    isHarmless: isIdentifier
+  },
   openAi: { name: 'an OpenAI key', pattern: /sk-(?:\w+-){0,2}[A-Za-z0-9]{20,}/ },
   openAiProjectOrAnthropic: { name: 'an OpenAI or Anthropic key', pattern: /sk-(?:proj|svcacct|admin|ant)-[\w-]{40,}/ },
   gitHubClassic: { name: 'a GitHub token', pattern: /ghp_[A-Za-z0-9]{20,}/ },
@@ -30,7 +34,10 @@ const TOKEN_FORMATS = {
   google: { name: 'a Google key', pattern: /AIza[\w-]{35}(?![\w-])/ },
   gemini: { name: 'a Gemini key', pattern: /AQ\.[\w-]{40,}/ },
   wandb: { name: 'a W&B key', pattern: /wandb_v1_[\w-]{40,}/ },
-  wandbLogin: { name: 'a W&B key', pattern: /wandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/ },
+  wandbLogin: {
+    name: 'a W&B key',
+    pattern: /(?:wandb[. ]login|WANDB_API_KEY|wandb_(?:api_)?key)\b.{1,20}\b[0-9a-f]{40}\b/
+  },
   jsonWebToken: {
     name: 'a JSON Web Token',
     pattern: /eyJ[\w-]{8,1024}\.eyJ[\w-]{8,}\.[\w-]{20,}/,
@@ -44,7 +51,9 @@ const TOKEN_FORMATS = {
   },
   urlPassword: {
     name: 'a password in a URL',
-    pattern: /:\/\/(?:[^\s/:]{0,256}:[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256})@/,
+    // In data, an email address can follow a host's name or port. An image's digest and Sentry's DSN are no logins.
+    pattern:
+      /:\/\/(?:[\w.~%+@$*=!{}<>-]{0,256}:(?!\d{2,5}[,;|\\])[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256})@(?!sha256:|[\w.]{0,64}sentry\.io)/,
     isHarmless: isPlaceholderLogin
   },
   // The file of a node's key is binary, and the search converts it to base64.
@@ -63,6 +72,7 @@ export type TokenFormat = keyof typeof TOKEN_FORMATS
 export interface Token {
   format: TokenFormat
   text: string
+  index: number
 }
 
 const FORMATS = Object.entries(TOKEN_FORMATS) as Array<[TokenFormat, Format]>
@@ -72,22 +82,27 @@ export const ANY_FORMAT: RegExp = new RegExp(FORMATS.map(([, { pattern }]) => pa
 
 /** Placeholders, and the examples in the manuals of AWS, GitHub, Google and Slack. */
 const EXAMPLE =
-  /example|x{12}|your[-_]?(?:\w+[-_])?(?:token|key)|_16C7e42F292c|_1B4a2e778383|AIzaSyDaGmWKa4JsXZ|-17653672481-/i
-/** The end of a word, unless it is an escape such as `\n` in a notebook, or `%3D` in a URL. */
-const INSIDE_WORD = /(?<!\\|%[0-9A-F]?)[A-Za-z0-9]$/
+  /example|x{12}|0{12}|1{12}|1234567890abc|your[-_]?(?:\w+[-_])?(?:token|key)|_16C7e42F292c|_1B4a2e778383|AIzaSyDaGmWKa4JsXZ|-17653672481-/i
+/** Also escapes such as `\n` and `\u003d` in JSON, `%3D` in a URL, and the colors of a log or a notebook's traceback. */
+const WORD_BOUNDARY = /(?:^|[^a-z\d]|\\(?:\w|x[\da-f]{2}|u[\da-f]{4})|%[\da-f]{2}|\[[\d;]*[mK])$/i
+const MAX_ESCAPE_LENGTH = 24
 
-export function tokensIn(text: string): Token[] {
+export function tokensIn(text: string, formats?: readonly TokenFormat[]): Token[] {
   if (!ANY_FORMAT.test(text)) return []
-  return FORMATS.flatMap(([format, { pattern, isHarmless }]) =>
+  return FORMATS.filter(([format]) => formats?.includes(format) ?? true).flatMap(([format, { pattern, isHarmless }]) =>
     [...text.matchAll(new RegExp(pattern, 'g'))]
-      .filter(({ index }) => format === 'urlPassword' || !INSIDE_WORD.test(text.slice(Math.max(0, index - 3), index)))
+      .filter(({ index }) => format === 'urlPassword' || startsWord(text, index))
       .filter(([token]) => !EXAMPLE.test(token) && isHarmless?.(token) !== true)
-      .map(([token]) => ({ format, text: token }))
+      .map(({ 0: token, index }) => ({ format, text: token, index }))
   )
 }
 
 export function hasToken(text: string, formats?: readonly TokenFormat[]): boolean {
-  return tokensIn(text).some(({ format }) => formats?.includes(format) ?? true)
+  return tokensIn(text, formats).length > 0
+}
+
+function startsWord(text: string, index: number): boolean {
+  return WORD_BOUNDARY.test(text.slice(Math.max(0, index - MAX_ESCAPE_LENGTH), index))
 }
 
 export function nameOfFormat(format: TokenFormat): string {
@@ -97,6 +112,11 @@ export function nameOfFormat(format: TokenFormat): string {
 /** One in 2,000 keys has only the letters of amino acids. */
 function isPeptide(token: string): boolean {
   return /^[AC-IK-NP-TV-WY]+$/.test(token)
+}
+
+/** Such as `hf_AutoModelForCausalLM`. A random token has one of these words about once in ten million. */
+function isIdentifier(token: string): boolean {
+  return /^hf_[^_]*(?:Model|Config|Tokenizer|Processor|Pipeline|Causal|Classification|Generation)/.test(token)
 }
 
 /** Such as `swarm-results-of-the-second-long-run`. Random text has both cases. */

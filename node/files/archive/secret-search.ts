@@ -1,7 +1,7 @@
 /** Searches a file's bytes for the secrets of `token-formats.ts`, while something else reads them anyway. */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
-import { ANY_FORMAT, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
+import { ANY_FORMAT, type Token, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
 import { isKeyContent } from './node-folder.ts'
 import type { Repository } from './upload-root.ts'
 
@@ -21,16 +21,18 @@ export interface Finding extends Secrets {
 export const SEARCH_VERSION: string = hash('sha256', ANY_FORMAT.source).slice(0, 8)
 
 /** A secret that lies across two chunks is found if it is shorter. */
-const OVERLAP_BYTES = 2048
+const OVERLAP_BYTES = 4096
 const SAMPLE_BYTES = 512
 /** Random bytes have 9% of these, and text next to none. */
 const MAX_CONTROL_SHARE = 0.03
 const MIN_WORD_LENGTH = 20
+/** As many as `hasWordBlock` reads. */
+const WORD_BLOCK_BYTES = 12
 /** `wandb.login(key="` precedes its key, and a dot joins the words of a JSON Web Token. */
 const BYTES_BEFORE_WORD = 40
 const BYTES_AFTER_WORD = 24
-/** Keys in base64 need not have a long word. */
-const KEY_MARKERS = ['KEY--', 'KEY BL', 'CAESQ']
+/** Keys in base64 need not have a long word. Under 8 bytes and with a rare first letter, `indexOf` is fastest. */
+const KEY_MARKERS = ['VATE KE', 'CAESQ']
 const BYTES_AFTER_MARKER = 320
 /** Longer base64, such as a notebook's image, is searched only at its ends. */
 const MAX_BASE64_BYTES = 256
@@ -50,30 +52,46 @@ export class SecretSearch {
   /** Once set, the rest of the file is not searched. */
   isBinary = false
   readonly #tokens = new Map<string, TokenFormat>()
+  /** Those near the end of the last chunk, which may have cut them. The next chunk replaces them. */
+  #lastTokens: Token[] = []
   #hasByteOrderMark = false
   #tail: Buffer | undefined
 
   /** Takes the file's chunks in order, and keeps no reference to them. */
   add(bytes: Uint8Array): void {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    if (this.#tail === undefined && isKeyContent(chunk)) return this.#search(chunk.toString('base64'))
+    if (this.#tail === undefined && isKeyContent(chunk)) return this.#search(Buffer.from(chunk.toString('base64')), 0)
     this.#hasByteOrderMark ||= this.#tail === undefined && ['fffe', 'feff'].includes(chunk.toString('hex', 0, 2))
     this.isBinary ||= !this.#hasByteOrderMark && looksBinary(chunk)
     if (this.isBinary) return
     const text = chunk.includes(0) ? withoutNul(chunk) : chunk
-    this.#search(excerptOf(text))
-    if (this.#tail !== undefined) this.#search(excerptOf(Buffer.concat([this.#tail, text.subarray(0, OVERLAP_BYTES)])))
-    this.#tail = Buffer.from(text.subarray(-OVERLAP_BYTES))
+    let last = text
+    if (this.#tail === undefined) this.#search(text, 0)
+    else {
+      const seam = Buffer.concat([this.#tail, text.subarray(0, 2 * OVERLAP_BYTES)])
+      this.#search(seam, this.#tail.length - OVERLAP_BYTES)
+      if (text.length > 2 * OVERLAP_BYTES) this.#search(text, OVERLAP_BYTES)
+      else last = seam
+    }
+    this.#tail = Buffer.from(last.subarray(-2 * OVERLAP_BYTES))
   }
 
+  /** The same, wherever the chunks end. */
   get secrets(): Secrets | undefined {
-    if (this.#tokens.size === 0) return undefined
-    const digest = hash('sha256', [...this.#tokens.keys()].toSorted().join('\n'))
-    return { formats: [...new Set(this.#tokens.values())], digest }
+    const tokens = new Map([...this.#tokens, ...this.#lastTokens.map(({ text, format }) => [text, format] as const)])
+    if (tokens.size === 0) return undefined
+    return { formats: [...new Set(tokens.values())], digest: hash('sha256', [...tokens.keys()].toSorted().join('\n')) }
   }
 
-  #search(text: string): void {
-    for (const token of tokensIn(text)) if (this.#tokens.size < MAX_TOKENS) this.#tokens.set(token.text, token.format)
+  /** @param start the bytes before it are only context */
+  #search(text: Buffer, start: number): void {
+    this.#lastTokens = []
+    const formats = tokensIn(excerptOf(text)).map(({ format }) => format)
+    if (formats.length === 0) return
+    for (const token of tokensIn(text.toString('latin1'), formats).filter(({ index }) => index >= start)) {
+      if (token.index >= text.length - OVERLAP_BYTES) this.#lastTokens.push(token)
+      else if (this.#tokens.size < MAX_TOKENS) this.#tokens.set(token.text, token.format)
+    }
   }
 }
 
@@ -114,7 +132,7 @@ function excerptOf(text: Buffer): string {
   const ranges = longWords(text)
   for (const at of KEY_MARKERS.flatMap((marker) => offsetsOf(text, marker)))
     ranges.push([at - BYTES_BEFORE_WORD, at + BYTES_AFTER_MARKER])
-  for (const at of offsetsOf(text, '://')) {
+  for (const at of text.includes('@') ? offsetsOf(text, '://') : []) {
     const end = endOf(text, at + '://'.length, IS_AUTHORITY_BYTE)
     if (text.subarray(at, end).includes('@')) ranges.push([at, end])
   }
@@ -129,16 +147,10 @@ function excerptOf(text: Buffer): string {
 
 type Range = [start: number, end: number]
 
-/** Reads backwards from where a long word would end. In most text, that skips four bytes of five. */
 function longWords(text: Buffer): Range[] {
   const ranges: Range[] = []
-  for (let start = 0; start + MIN_WORD_LENGTH <= text.length; ) {
-    let at = start + MIN_WORD_LENGTH - 1
-    while (at >= start && IS_WORD_BYTE[text[at]!] === 1) at--
-    if (at >= start) {
-      start = at + 1
-      continue
-    }
+  const view = new DataView(text.buffer, text.byteOffset, text.length)
+  for (let start = nextLongWord(text, view, 0); start !== -1; start = nextLongWord(text, view, start)) {
     const base64End = endOf(text, start, IS_BASE64_BYTE)
     const wordEnd = endOf(text, start, IS_WORD_BYTE)
     const isImage = base64End - start > MAX_BASE64_BYTES && base64End > wordEnd
@@ -146,6 +158,32 @@ function longWords(text: Buffer): Range[] {
     start = isImage ? Math.max(wordEnd, base64End - MIN_WORD_LENGTH) : wordEnd
   }
   return ranges
+}
+
+/** Reads backwards from where a long word would end, so it skips most bytes. Returns -1 if there is none. */
+function nextLongWord(text: Buffer, view: DataView, from: number): number {
+  const last = text.length - MIN_WORD_LENGTH
+  const blockOffset = MIN_WORD_LENGTH - WORD_BLOCK_BYTES
+  for (let start = from; ; ) {
+    while (start <= last && !hasWordBlock(view, start + blockOffset)) start += blockOffset + 1
+    if (start > last) return -1
+    let at = start + MIN_WORD_LENGTH - 1
+    while (at >= start && IS_WORD_BYTE[text[at]!] === 1) at--
+    if (at < start) return start
+    start = at + 1
+  }
+}
+
+/** Whether the bytes are all ASCII from `-` on, unlike spaces, quotes and commas. It tests four at once. */
+function hasWordBlock(view: DataView, at: number): boolean {
+  const all =
+    highBits(view.getInt32(at, true)) | highBits(view.getInt32(at + 4, true)) | highBits(view.getInt32(at + 8, true))
+  return (all & 0x80808080) === 0
+}
+
+/** Sets the high bit of a byte that is below `-`, or is not ASCII. */
+function highBits(fourBytes: number): number {
+  return (fourBytes - 0x2d2d2d2d) | fourBytes
 }
 
 /** The offset of the first byte from `start` on that is not in the table. */

@@ -1,7 +1,7 @@
 /** Decides which findings stop an upload, and words the refusal. */
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 import { someNames } from '../../core/text/some-names.ts'
@@ -9,7 +9,7 @@ import { nameOfFormat, type TokenFormat } from '../../core/text/token-formats.ts
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { bytesOf, shownName } from '../archive/byte-names.ts'
 import { isCredentialFile } from '../archive/credential-files.ts'
-import { IncludedCredentials } from '../archive/credentials.ts'
+import { IncludedCredentials, IS_REQUIREMENTS } from '../archive/credentials.ts'
 import { originalPath, readPatterns } from '../archive/ignore-files.ts'
 import type { Finding } from '../archive/secret-search.ts'
 
@@ -40,15 +40,24 @@ export class SecretError extends SwarmError {
   readonly problem: string
   readonly secrets: readonly SecretFile[]
 
-  constructor(secrets: readonly SecretFile[]) {
+  /** @param dirs the working directories */
+  constructor(secrets: readonly SecretFile[], dirs: readonly string[] = []) {
     const names = secrets.map(({ file, kinds }) => `${file} has ${kinds.join(' and ')}`)
     const problem = `${someNames(names, MAX_NAMES)}, which other people's machines could read`
     super('SecretError', 'ERR_SECRET', `${problem}, so nothing was sent`)
-    const name = secrets.length === 1 ? secrets[0]?.file : 'PATH'
-    this.hint = `leave the file out, pass the secret with --env instead, or use --only mine; to send the file, add !${name} to .swarmignore`
+    this.hint = `leave the file out, pass the secret with --env instead, or use --only mine; to send the file, ${howToSend(secrets, dirs)}`
     this.problem = problem
     this.secrets = secrets
   }
+}
+
+function howToSend([first, ...others]: readonly SecretFile[], dirs: readonly string[]): string {
+  if (first === undefined || others.length > 0) return 'add !PATH to .swarmignore'
+  const lineFor = (path: string): string => `!${path.replaceAll(/[[\]*?]/g, String.raw`\$&`)}`
+  // Work without a directory, such as a model's service, has no `.swarmignore` of its own.
+  if (dirs.length === 0 && isAbsolute(first.file))
+    return `add ${lineFor(basename(first.file))} to ${join(dirname(first.file), '.swarmignore')}`
+  return `add ${lineFor(first.file)} to .swarmignore`
 }
 
 export function idOf({ file, digest }: Finding): string {
@@ -74,8 +83,9 @@ export async function unallowedSecrets(
     const formats = finding.formats.filter((format) => !PLACES_OF_EXAMPLES[format]?.test(dir ? name : basename(file)))
     const id = idOf(finding)
     if (formats.length === 0 || allowed.has(id) || (await isNamed(file, dirs))) continue
-    // Such a file is in an upload only if the user has named it, as in `--data key=key.pem`.
-    if (existsSync(bytesOf(file)) && (await isCredentialFile(file))) continue
+    // Such a file is in an upload only if the user has named it, as in `--data key=key.pem`. But who names a
+    // requirements file asks for its packages.
+    if (!IS_REQUIREMENTS.test(file) && existsSync(bytesOf(file)) && (await isCredentialFile(file))) continue
     secrets.set(file, { file: shownName(name), kinds: [...new Set(formats.map(nameOfFormat))], id })
   }
   return [...secrets.values()]

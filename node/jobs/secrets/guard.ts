@@ -7,7 +7,7 @@ import { audienceOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Stored } from '../../core/state/schemas.ts'
 import { readState, writeState } from '../../core/state/state-files.ts'
-import type { Finding } from '../../files/archive/secret-search.ts'
+import { type Finding, secretsIn } from '../../files/archive/secret-search.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { withoutDigest } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
@@ -17,7 +17,10 @@ import { SecretError, type SecretFile, unallowedSecrets } from '../../files/secr
 import { SENT_FOLDER, takeSendLines } from '../../lease/environment/packages/supplied.ts'
 import type { JobSubmission } from '../job.ts'
 
-type OutgoingJob = Pick<JobSubmission, 'only' | 'withinSetting' | 'datasets' | 'origin' | 'data' | 'image' | 'packages'>
+type OutgoingJob = Pick<
+  JobSubmission,
+  'only' | 'withinSetting' | 'datasets' | 'origin' | 'data' | 'image' | 'packages' | 'requirements' | 'requirementsText'
+>
 
 export interface SecretGuardOptions {
   parts: {
@@ -52,6 +55,7 @@ export class SecretGuard {
     const context = isAbsolute(image) ? await filesOfImage(withoutDigest(image)) : []
     const findings = [
       ...packed,
+      ...inRequirements(job),
       ...(await this.#inDatasets(job)),
       ...(await inLocalPackages(job)),
       ...(await searchPaths([...inputs, ...context]))
@@ -59,7 +63,7 @@ export class SecretGuard {
     const secrets = await this.#unallowed(findings, origin?.dirs)
     const [first] = secrets
     if (first === undefined) return job
-    if (!this.#allowsOnlyOwn(this.#options.rulesOf(job))) throw new SecretError(secrets)
+    if (!this.#allowsOnlyOwn(this.#options.rulesOf(job))) throw new SecretError(secrets, origin?.dirs)
     return { ...job, origin: { ...origin, secretIn: first.file } }
   }
 
@@ -67,7 +71,7 @@ export class SecretGuard {
   async admit(paths: readonly string[], rules: readonly AudienceRule[] | undefined, dirs?: string[]): Promise<void> {
     if (this.#allowsOnlyOwn(rules)) return
     const secrets = await this.#unallowed(await searchPaths(paths), dirs)
-    if (secrets.length > 0) throw new SecretError(secrets)
+    if (secrets.length > 0) throw new SecretError(secrets, dirs)
   }
 
   /** Remembers the user's yes to these IDs of a `SecretError`. Returns all that she has allowed. */
@@ -106,6 +110,12 @@ export class SecretGuard {
     }
     return findings.flat()
   }
+}
+
+/** Providers get the text with its comments, also if the file is left out of the archive. */
+function inRequirements({ requirements, requirementsText = '' }: OutgoingJob): Finding[] {
+  const secrets = secretsIn(Buffer.from(requirementsText))
+  return requirements === undefined || secrets === undefined ? [] : [{ ...secrets, file: requirements }]
 }
 
 /** The packages that were copied from a local path, each finding under the name of its original. */

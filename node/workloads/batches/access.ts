@@ -5,6 +5,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Changes } from '../../core/changes.ts'
+import { SecretError } from '../../files/secrets/judge.ts'
 import { errorBody, type Refusal } from '../base/api-errors.ts'
 import { isConnectionLimitError } from '../base/replicas/connections.ts'
 import type { ServiceMetrics } from '../serving/metrics.ts'
@@ -135,7 +136,8 @@ export class BatchDispatcher implements RequestRouter {
   }
 
   async #forbiddenResponse(job: string): Promise<LineResponse | undefined> {
-    const refuse = ({ message }: Error): LineResponse => {
+    const refuse = (error: Error): LineResponse => {
+      const message = error instanceof SecretError ? `${error.message}; ${error.hint}` : error.message
       const body = Buffer.from(errorBody({ status: 403, code: 'dataset_rule', message }))
       return { status: 403, body, tokens: { prompt: 0, completion: 0 } }
     }

@@ -6,6 +6,7 @@ import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Queue } from '../../../core/queues.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
+import { describeFailure } from '../../command/errors.ts'
 import { attach } from '../../http/attach-client.ts'
 import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { runRemotely } from '../copy/remote-program.ts'
@@ -144,7 +145,8 @@ export class Syncer {
       if (this.#status.state === 'failed') this.#showInSession('sync works again')
       this.#setState('synced')
     } catch (error) {
-      const detail = plain((error as Error).message)
+      const { code, message, hint } = describeFailure(error)
+      const detail = plain(code === 'ERR_SECRET' ? `${message}; ${hint}` : (error as Error).message)
       if (performance.now() - this.#nodeSeenMs > NODE_GONE_TIMEOUT_MS && this.#remote === undefined) this.#end.resolve()
       if (this.#remote?.isClosed !== false) return this.#setState('disconnected', detail)
       if (detail !== this.#status.detail) this.#showInSession(`sync failed, so files here may be outdated: ${detail}`)
@@ -230,7 +232,7 @@ export class Syncer {
   }
 
   #syncContext(remote: RemoteTree): SyncContext {
-    // Rejects if a dataset's `--only` rule forbids sending one of these files to the job's providers.
+    // Rejects if a secret or a dataset's `--only` rule forbids sending one of these files to the job's providers.
     const admit = async (files: string[]): Promise<void> => {
       for (let offset = 0; offset < files.length; offset += ADMIT_BATCH_SIZE) {
         const [path = '', ...morePaths] = files.slice(offset, offset + ADMIT_BATCH_SIZE)
