@@ -61,8 +61,9 @@ function tableOf(parts: PeerServiceParts): Record<string, Row> {
     [CHECK_IN_PROMPT_KEY]: row({
       schema: Prompt,
       mayCall: (from) => from === parts.membership?.owner,
-      respond() {
-        ownerLink.checkInSoon()
+      // An owner who has revoked the token disconnects this machine after the response.
+      async respond() {
+        await ownerLink.checkInNow()
         return {}
       }
     }),

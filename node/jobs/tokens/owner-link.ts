@@ -66,6 +66,8 @@ export class OwnerLink {
   readonly #refused = Promise.withResolvers<JoinTokenError>()
   readonly #firstResponse = Promise.withResolvers<void>()
   #wakeUp = new AbortController()
+  /** Resolves when the check-in that has yet to begin has ended, or when there will be none. */
+  #nextCheckIn = Promise.withResolvers<void>()
   #membership: Membership | undefined
   #lastResponse = UNREACHABLE
   #whyNoAdmission: string | undefined
@@ -119,6 +121,12 @@ export class OwnerLink {
     this.#wakeUp.abort()
   }
 
+  /** Resolves once this machine has acted on its owner's response, or has failed to get one. */
+  async checkInNow(): Promise<void> {
+    this.checkInSoon()
+    await this.#nextCheckIn.promise
+  }
+
   get warnings(): string[] {
     if (this.#membership === undefined || !('refusal' in this.#lastResponse)) return []
     // The managed network reports why it refuses this machine, which then serves nobody.
@@ -153,7 +161,7 @@ export class OwnerLink {
    */
   async start(): Promise<void> {
     if (this.#membership === undefined) return
-    void this.#run()
+    void this.#run().finally(() => this.#nextCheckIn.resolve())
     const timer = setTimeout(this.#firstResponse.resolve, this.#options.checkInMs / 2)
     const refusal = await Promise.race([this.refused, this.#firstResponse.promise])
     clearTimeout(timer)
@@ -171,9 +179,12 @@ export class OwnerLink {
     const { signal } = this.#stopped
     for (let failures = 0; this.#membership !== undefined && !signal.aborted; ) {
       this.#wakeUp = new AbortController()
+      const checkIn = this.#nextCheckIn
+      this.#nextCheckIn = Promise.withResolvers()
       const response = await this.#checkInWithAttestation(this.#membership, signal)
-      if (signal.aborted) return
+      if (signal.aborted) return checkIn.resolve()
       this.#handleResponse(this.#membership, response)
+      checkIn.resolve()
       failures = response === UNREACHABLE ? failures + 1 : 0
       // Ignore a single failure, which may be just a dropped connection.
       if (failures !== 1) this.#setAdmissionProblem('refusal' in response ? response.refusal : response.closed)

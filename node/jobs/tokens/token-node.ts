@@ -286,7 +286,7 @@ export class TokenNode {
   }
 
   /**
-   * Asks machines to check in.
+   * Asks machines to check in, and waits until they have.
    * @returns the machines that did not respond
    */
   async #requestCheckIn(machines: readonly Machine[]): Promise<PeerId[]> {

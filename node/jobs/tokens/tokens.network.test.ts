@@ -76,6 +76,7 @@ test("machines serve the owner and her friends, and get none of the owner's righ
   await soon(() => rented.provider.view().settings.banned?.includes(anna.peer) === true)
 
   t.like(await owner.tokens.revoke(token.token), { untold: [] })
+  t.is(own.ownerLink.view, undefined, 'it knows already, so the owner may disconnect it')
   t.regex((await own.ownerLink.refused).message, /revoked/)
   t.deepEqual([served(own), listed(owner), owner.people.own], [[], ['rented'], []])
   await t.throwsAsync(machine('late', token), { message: /revoked/ })
