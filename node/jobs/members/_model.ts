@@ -69,10 +69,10 @@ export class View {
     return wouldBeMember && !this.isMember(machine)
   }
 
-  /** The removals of an admitted machine that nobody has undone. */
+  /** The removals of a machine that nobody has undone. Its person's count only once it is known as hers. */
   inForce(machine: string): Decision[] {
     const admissions = this.admissionsOf(machine)
-    if (admissions.length === 0) return []
+    if (admissions.length === 0) return this.#all('remove machine', machine)
     return this.removalsOf(machine).filter((removal) => !admissions.some(({ knew }) => knew.has(removal)))
   }
 

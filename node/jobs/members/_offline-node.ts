@@ -62,6 +62,7 @@ export class OfflineNode {
       }
     }
     const managed = {
+      node: { getPeers: () => (this.neighbor === undefined ? [] : [this.neighbor.self.peer]) },
       gateOfMember: () => gate,
       gateWithCharter: () => gate,
       publish: (...drafts: Array<Draft<RecordBody>>) => drafts.map((draft) => publish(list, self, draft))

@@ -124,6 +124,29 @@ test("a dropped admin's removal holds if another admin had it, and can still be 
   t.deepEqual(evesMachines(ben), [laptop, desk])
 })
 
+test("a dropped admin's removal also holds for a machine that was never a member", async (t) => {
+  const { anna, ben, carl } = lab()
+  const { peer } = keyOf('a machine with a join token')
+  await anna.admin.remove(peer)
+  ben.hear(anna)
+  await carl.admin.changeAdmins({ who: 'anna', isAdmin: false, recoveryKey })
+  meet(anna, ben, carl)
+  t.is(carl.list.roll.removalsAgainst(peer).length, 1)
+})
+
+test('a node asks another member about an unknown name, or says that its list may be outdated', async (t) => {
+  const { anna, ben } = lab()
+  const { peer } = keyOf('dora')
+  admit(ben.list, ben.self, peer, 'dora')
+  const message = /no member is named dora in this node's list, which may be outdated/
+  await t.throwsAsync(anna.admin.remove('dora'), { message })
+  await t.throwsAsync(anna.admin.restore('dora'), { message })
+  await t.throwsAsync(anna.admin.changeAdmins({ who: 'dora', isAdmin: false, recoveryKey }), { message })
+  anna.neighbor = ben
+  t.like(await anna.admin.remove('dora'), { machines: [{ peer }] })
+  await t.throwsAsync(anna.admin.remove('dorra'), { message: /^no member is named dorra; / })
+})
+
 test("a dropped admin's decisions can be discarded later", async (t) => {
   const { anna, ben } = lab()
   await ben.admin.remove('eve')

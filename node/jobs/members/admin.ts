@@ -32,7 +32,7 @@ import type { ManagedNetwork } from './managed-network.ts'
 import { personOf } from './membership.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import type { AdminsChanged, ChangedMachine, MemberDecision, MembersChanged, MembersView } from './schema.ts'
-import { membersView } from './view.ts'
+import { mayListBeOutdated, membersView } from './view.ts'
 
 /** As many characters of a peer ID as tables show. */
 const SHORT_PEER_CHARS = 8
@@ -97,8 +97,8 @@ export class MemberAdmin {
   async remove(who: string): Promise<MembersChanged> {
     const { managed, p2p, now } = this.#options
     const list = this.#listOfAdmin()
+    const subject = await this.#findSubject(list, who)
     const { roll } = list
-    const subject = subjectOf(roll, who)
     const peers = machinesOf(roll, subject)
     if (peers.some((peer) => roll.members.get(peer)?.isAdmin === true))
       throw new MembersError(
@@ -120,8 +120,8 @@ export class MemberAdmin {
   async restore(who: string): Promise<MembersChanged> {
     const { managed, p2p, now } = this.#options
     const list = this.#listOfAdmin()
+    const subject = await this.#findSubject(list, who)
     const { roll } = list
-    const subject = subjectOf(roll, who)
     const removed = admittedOf(roll, subject).filter((peer) => !roll.members.has(peer))
     const peers =
       'name' in subject ? roll.returningWith(subject.name).filter((peer) => removed.includes(peer)) : removed
@@ -149,8 +149,8 @@ export class MemberAdmin {
     if (idOfRecoveryKey(key) !== list.keys.id) throw new MembersError(`this is not the recovery key of ${network}`)
     // A dropped admin's decisions lapse unless this node knows them, and it may have started a moment ago.
     await confirmChange(gate, p2p)
+    const subject = await this.#findSubject(list, who)
     const { roll } = list
-    const subject = subjectOf(roll, who)
     const isSelf = 'peer' in subject ? subject.peer === p2p.self : subject.name === personOf(roll, p2p.self)
     const appointable = isSelf && !roll.members.has(p2p.self) ? [p2p.self] : machinesOf(roll, subject)
     // A machine that is no admin here is dismissed too, since the key may have appointed it on another node.
@@ -202,6 +202,18 @@ export class MemberAdmin {
     return { ...report, ...consequences }
   }
 
+  /** An unknown name may be in records that this node has missed. */
+  async #findSubject(list: MemberList, who: string): Promise<Subject> {
+    const mayBeOutdated = subjectOf(list.roll, who) === undefined && (await mayListBeOutdated(this.#options.managed))
+    const subject = subjectOf(list.roll, who)
+    if (subject !== undefined) return subject
+    throw new MembersError(
+      mayBeOutdated
+        ? `no member is named ${who} in this node's list, which may be outdated because it reaches no other member; repeat the command when one is online`
+        : `no member is named ${who}; \`swarm network members\` lists the names and peer IDs`
+    )
+  }
+
   #listOfAdmin(): MemberList {
     const { network, managed, p2p } = this.#options
     const { list } = managed.gateOfMember()
@@ -234,16 +246,14 @@ function overtakenError(outcome: string): MembersError {
   return new MembersError(`${outcome}, because this node's member list was outdated; repeat the command`)
 }
 
-/** @throws MembersError */
-function subjectOf(roll: Roll, who: string): Subject {
+function subjectOf(roll: Roll, who: string): Subject | undefined {
   if (PEER_ID.test(who)) return { peer: who }
   const name = nameKey(who).replace(/^member:/, '')
   const records = [...[...roll.admits.values()].flat(), ...roll.invites.values()]
   if (records.some(({ body }) => body.name === name)) return { name }
   const idEnd = who.replace(/^…/, '')
   const [peer, another] = [...roll.admits.keys()].filter((each) => each.endsWith(idEnd))
-  if (idEnd.length >= SHORT_PEER_CHARS && peer !== undefined && another === undefined) return { peer }
-  throw new MembersError(`no member is named ${who}; \`swarm network members\` lists the names and peer IDs`)
+  return idEnd.length >= SHORT_PEER_CHARS && peer !== undefined && another === undefined ? { peer } : undefined
 }
 
 function machinesOf(roll: Roll, subject: Subject): PeerId[] {

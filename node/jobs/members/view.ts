@@ -20,8 +20,8 @@ export async function hasMemberList(node: SwarmLibp2p, peer: PeerId): Promise<bo
 }
 
 /** Compares the list with that of a connected member. Returns whether none responded. */
-async function mayListBeOutdated(managed: ManagedNetwork): Promise<boolean> {
-  const gate = managed.gateOfMember()
+export async function mayListBeOutdated(managed: ManagedNetwork): Promise<boolean> {
+  const gate = managed.gateWithCharter()
   const { members } = gate.list.roll
   // A restored list may be from before the others joined.
   if (members.size === 1) return !managed.mayAdmit

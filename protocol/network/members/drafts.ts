@@ -107,6 +107,10 @@ function draftRenewals(list: MemberList, admin: PeerId, before: Roll, madeAt: nu
     const names = inForce.filter(hasLapsed).map(nameOf)
     return [...new Set(names)].map((name) => ({ name, peer }))
   })
+  // A removal by ID may name a machine with a join token, or one whose admission has yet to arrive.
+  const removedById = before.removals.filter((each) => each.body.name === '' && hasLapsed(each))
+  for (const peer of new Set(removedById.flatMap(({ body }) => body.keys)))
+    if (!before.admits.has(peer)) lapsed.push({ name: '', peer })
   const drafts: Array<Draft<Remove>> = []
   for (const [name, machines] of Map.groupBy(lapsed, (each) => each.name)) {
     const keys = machines.map(({ peer }) => peer)
