@@ -6,6 +6,7 @@ import { expandPath } from '../../../core/config/paths.ts'
 import { syncToDiskSync } from '../../../core/disk/sync.ts'
 import { nameKey } from '../../../core/text/only.ts'
 import { newRecoveryKey, readRecoveryKey } from '../../../jobs/members/recovery-key.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
 import { safeName } from '../../../jobs/people/member-names.ts'
 import { idOfRecoveryKey } from '../../../network/members/keys.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -20,6 +21,7 @@ export interface FounderFlags {
 
 export interface RecoveryKeyFile {
   file: string
+  /** It may have the file's other lines too. */
   recoveryKey: string
   /** The ID of the network that this key founds. */
   id: string
@@ -42,12 +44,16 @@ export function founderName({ name }: FounderFlags, env: NodeJS.ProcessEnv): str
   return memberName(name ?? (login === '' || login === 'root' ? 'admin' : login))
 }
 
-/** Makes a key, and does not write it yet. @throws UsageError if its file is taken */
-export function newKeyFile(network: string, flags: FounderFlags, env: NodeJS.ProcessEnv): RecoveryKeyFile {
+/**
+ * Makes a key, and does not write it yet.
+ * @param note further lines of the file
+ * @throws UsageError if its file is taken
+ */
+export function newKeyFile(network: string, flags: FounderFlags, env: NodeJS.ProcessEnv, note = ''): RecoveryKeyFile {
   const file = keyPath(network, flags, env)
   if (isTaken(file)) throw new UsageError(`${plain(file)} exists already`, OTHER_FILE_HINT)
   const recoveryKey = newRecoveryKey()
-  const text = `The recovery key of the Swarm network ${network}. Whoever has it can appoint admins.\n${recoveryKey}\n`
+  const text = `The recovery key of the Swarm network ${network}. Whoever has it can appoint admins.\n${recoveryKey}\n${note}`
   const remove = (): void => rmSync(file, { force: true })
   const write = (): (() => void) => {
     try {
@@ -63,18 +69,31 @@ export function newKeyFile(network: string, flags: FounderFlags, env: NodeJS.Pro
   return { file, recoveryKey, id: idOfRecoveryKey(readRecoveryKey(recoveryKey)), write }
 }
 
-/** The key that an earlier command wrote for the network with this ID, if it is still in its file. */
+/**
+ * The key of an interrupted upgrade, or a new one. The file says which upgrade it is for, since another network's key
+ * would give both networks one ID.
+ * @throws UsageError if the file is taken
+ */
+export function upgradeKeyFile(
+  { network, networkMark, peer }: Pick<NodeStatus, 'network' | 'networkMark' | 'peer'>,
+  flags: FounderFlags,
+  env: NodeJS.ProcessEnv
+): RecoveryKeyFile {
+  const note = `It was made on ${peer}, to upgrade ${network}@${networkMark}.\n`
+  const earlier = earlierKeyFile(network, flags, env)
+  return earlier?.recoveryKey.includes(note) === true ? earlier : newKeyFile(network, flags, env, note)
+}
+
+/** The key that is in the file already, which may be another network's. */
 export function earlierKeyFile(
   network: string,
   flags: FounderFlags,
-  env: NodeJS.ProcessEnv,
-  id: string
+  env: NodeJS.ProcessEnv
 ): RecoveryKeyFile | undefined {
   const file = keyPath(network, flags, env)
   try {
     const recoveryKey = readFileSync(file, 'utf8')
-    if (idOfRecoveryKey(readRecoveryKey(recoveryKey)) !== id) return undefined
-    return { file, recoveryKey, id, write: () => () => {} }
+    return { file, recoveryKey, id: idOfRecoveryKey(readRecoveryKey(recoveryKey)), write: () => () => {} }
   } catch {
     return undefined
   }

@@ -36,8 +36,8 @@ export function interruptedFounding(
   if (closed?.id === undefined) return undefined
   const { admits, invites } = loadMemberList(dataDir, networkKeysOf(closed.id, createVerify())).roll
   if (admits.size > 1 || invites.size > 0) return undefined
-  const keyFile = earlierKeyFile(network, flags, env, closed.id)
-  return keyFile && { closed, keyFile }
+  const keyFile = earlierKeyFile(network, flags, env)
+  return keyFile?.id === closed.id ? { closed, keyFile } : undefined
 }
 
 export async function foundNetwork(

@@ -98,6 +98,7 @@ test.serial('an upgrade needs a yes from its admin, and its ID on the other mach
 
   const { pid } = await anna.json('status')
   const { id } = await anna.json('network', 'upgrade', ...flags, '--yes')
+  t.like(await anna.json('network', 'upgrade', ...flags, '--yes'), { id, keyFile }, 'a repeat names the key again')
   t.like(await anna.json('status'), { pid, membership: { id } })
   t.like(await anna.json('network'), { invitation: undefined })
   t.regex((await anna.run('network', 'members')).stdout, /\nben +member, enforces nothing /)

@@ -2,6 +2,7 @@
 import { NETWORK_ID } from '../../../core/state/secrets-file.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
 import type { UpgradePlan } from '../../../jobs/members/schema.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connect } from '../../connection/connect.ts'
@@ -12,7 +13,14 @@ import { type ApiClient, responseJson } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { confirmOrThrow } from './confirm.ts'
-import { type FounderFlags, founderName, memberName, newKeyFile, recoveryKeyNote } from './founder.ts'
+import {
+  earlierKeyFile,
+  type FounderFlags,
+  founderName,
+  memberName,
+  recoveryKeyNote,
+  upgradeKeyFile
+} from './founder.ts'
 
 interface UpgradeFlags extends FounderFlags {
   member?: string[]
@@ -32,21 +40,27 @@ type Machine = UpgradePlan['machines'][number]
 type Offer = UpgradePlan['offers'][number]
 
 export async function upgradeNetwork(invocation: Invocation<UpgradeFlags>): Promise<void> {
-  const { flags, args, output } = invocation
+  const { flags, args, env, output } = invocation
   const id = args[0]?.toLowerCase()
   if (id !== undefined && !NETWORK_ID.test(id))
     throw new UsageError(`'${plain(id)}' is not a network's ID`, "copy the command that the admin's upgrade printed")
   const client = await connect(invocation)
-  const { network, membership } = await responseJson(client.status.$get())
+  const status = await responseJson(client.status.$get())
+  const { network, membership } = status
   if (membership?.role === 'member' && membership.id === (id ?? membership.id)) {
-    if (output.json) return printJson(output, { network, id: membership.id, name: membership.name })
+    // The command may have been interrupted before it said where the key is.
+    const earlier = earlierKeyFile(network, flags, env)
+    const keyFile = earlier?.id === membership.id ? earlier : undefined
+    if (output.json)
+      return printJson(output, { network, id: membership.id, name: membership.name, keyFile: keyFile?.file })
+    if (keyFile !== undefined) output.err.line(recoveryKeyNote(keyFile))
     return output.err.line(
       `${network} is a managed network already; on its other machines: swarm network upgrade ${membership.id}`
     )
   }
   const plan = await responseJson(client.network.upgrade.$get())
   const context = { invocation, client, network, plan }
-  if (id === undefined && (plan.offers.length === 0 || flags.new === true)) return await found(context)
+  if (id === undefined && (plan.offers.length === 0 || flags.new === true)) return await found(context, status)
   await follow(context, chooseOffer(context, id))
 }
 
@@ -96,7 +110,7 @@ async function follow({ invocation, client, network, plan }: UpgradeContext, off
   output.err.line(`this machine is now ${name}'s in the managed network ${network}, and enforces its removals`)
 }
 
-async function found({ invocation, client, network, plan }: UpgradeContext): Promise<void> {
+async function found({ invocation, client, network, plan }: UpgradeContext, status: NodeStatus): Promise<void> {
   const { flags, env, output } = invocation
   const { err } = output
   const name = founderName(flags, env)
@@ -108,7 +122,7 @@ async function found({ invocation, client, network, plan }: UpgradeContext): Pro
     noteOn(member)
   ])
   const columns = [{ head: 'NAME' }, { head: 'MACHINE', least: 8 }, { head: 'PEER' }, { head: 'NOTE', wraps: true }]
-  const keyFile = newKeyFile(network, flags, env)
+  const keyFile = upgradeKeyFile(status, flags, env)
   const consequences = [
     `you, ${name}, become the admin of ${network}, and these machines its members:`,
     table(err, columns, [[name, 'this machine', '', ''], ...rows]),
