@@ -10,7 +10,8 @@ export const ANYONE = 'anyone'
 
 /**
  * What a workload stores in place of the setting, if the default kept strangers out at its start. It is wider than
- * `friends` by the machines of their join tokens. No user can write it, since a name has no space.
+ * `friends` by the machines of their join tokens, and by a private network's members. No user can write it, since a
+ * name has no space.
  */
 export const KEPT_DEFAULT = 'the default'
 

@@ -23,6 +23,7 @@ const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp
   [{ origin: { setting: 'friends' } }, { setting: 'anna' }, 'a'],
   [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anyone' }, 'me a b'],
   [{ origin: { setting: KEPT_DEFAULT } }, {}, 'me a b'],
+  [{ origin: { setting: KEPT_DEFAULT } }, { contacts: { ...contacts, isPrivate: true } }, 'anyone'],
   [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anna' }, 'a'],
   [{ only: 'anyone', origin: { setting: KEPT_DEFAULT } }, { defaultRule: DEFAULT_RULE }, 'anyone'],
   [{ origin: { setting: '' } }, { defaultRule: DEFAULT_RULE }, 'me a b'],

@@ -114,8 +114,14 @@ export interface RuleContext {
 }
 
 /** What a workload or a deferred job stores at its submission, so that a wider setting does not affect it later. */
-export function settingToKeep({ only, defaultRule }: Pick<RuleContext, 'defaultRule'> & { only: string }): string {
-  return defaultRule === undefined ? only : KEPT_DEFAULT
+export function settingToKeep(node: Pick<RuleContext, 'contacts' | 'defaultRule'> & { only: string }): string {
+  const keepsStrangersOut = node.defaultRule !== undefined || (node.only === '' && node.contacts.isPrivate === true)
+  return keepsStrangersOut ? KEPT_DEFAULT : node.only
+}
+
+/** The rule of work that started with `KEPT_DEFAULT`. A private network has no strangers to keep out. */
+export function keptDefaultRule({ isPrivate }: Contacts): AudienceRule | undefined {
+  return isPrivate === true ? undefined : DEFAULT_RULE
 }
 
 /**
@@ -131,14 +137,14 @@ export function rulesOfJob(
   if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, claimants)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
-  // A workload stores nothing if it started in 0.8.0, or in a network that needed no default.
+  // A workload stores nothing if it started in 0.8.0, or in the open network.
   const obeysDefault = only === undefined ? !workloadSetting : withinSetting
   const rules = [
     parseRule(only ?? ANYONE),
     obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
     obeysDefault ? defaultRule : undefined,
     settingAtStart === KEPT_DEFAULT
-      ? DEFAULT_RULE
+      ? keptDefaultRule(contacts)
       : parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
     origin?.secretIn === undefined ? undefined : parseRule('mine', `the secret in ${origin.secretIn} (only mine)`),
     ...rulesOfDatasets(datasets)

@@ -154,3 +154,26 @@ test('a job that was queued without a rule gets the default, unless it allows an
   )
   t.deepEqual(await stranger.history(plain), [])
 })
+
+test('work of a private network does not follow its node to the strangers of the open one', async (t) => {
+  const { network, submit, stop } = await setUp(t)
+  const secret = newSecret()
+  for (const name of ['other', 'me'])
+    saveNetworkSecret(join(network.dir, name), network.name, { secret, addresses: [] })
+  await network.start('other', 'provider', {}, DEFAULTS)
+  let me = await network.start('me', 'requester', {}, DEFAULTS)
+  const origin = { setting: me.datasetRules.settingFor({}) }
+  const queued = await submit(me, { confirm: true, waitMs: 3_600_000 })
+  await me.wait(queued, { until: 'planned' })
+  await stop('me')
+  await stop('other')
+
+  const flags = { ...DEFAULTS, network: OPEN_NETWORK }
+  const stranger = await network.start('stranger', 'provider', {}, flags)
+  me = await network.start('me', 'requester', {}, flags)
+  t.deepEqual((await me.datasetRules.check({ origin })).audience, [me.peer])
+  t.like(await me.wait(await submit(me)), { members: [{ peer: stranger.peer }] })
+  const offers = async () => (await me.history(queued)).filter(({ event }) => event === 'job:offered')
+  t.true(await until(async () => (await offers()).length > 1, WAIT_MS))
+  t.deepEqual(await stranger.history(queued), [])
+})

@@ -111,7 +111,7 @@ export class PeopleNode {
     return this.#only === '' ? this.ruleForOldJobs : undefined
   }
 
-  /** The rule for jobs that have none, because they were submitted in another network or by 0.8.0. */
+  /** The rule for jobs that have none, because they were submitted in the open network or by 0.8.0. */
   get ruleForOldJobs(): AudienceRule | undefined {
     const { network, isPrivate } = this.#options
     return nameKey(this.#only) === ANYONE || defaultOnly(network, isPrivate) === ANYONE ? undefined : DEFAULT_RULE

@@ -13,7 +13,13 @@ import type { DatasetUse } from '../../../files/data/dataset-use.ts'
 import type { DatasetRules, PlannedJob, Restriction, WiderJob } from '../../dataset-rules.ts'
 import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import { parseRule, restrictionField, rulesOfDatasets, settingToKeep } from '../../people/audience-rules.ts'
+import {
+  keptDefaultRule,
+  parseRule,
+  restrictionField,
+  rulesOfDatasets,
+  settingToKeep
+} from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
@@ -38,11 +44,11 @@ export function reportAddedRules(
   jobs: readonly JobId[] = Object.keys(interpreter.state.requester.jobs)
 ): void {
   for (const job of jobs) {
-    const { datasets = [], allowsAnyone = false } = files.get(job) ?? {}
+    const { datasets = [], allowsAnyone = false, keepsDefault = false } = files.get(job) ?? {}
     const { spec, state } = interpreter.state.requester.jobs[job] ?? {}
     const needsDefault = state !== JobState.ended && spec?.only === undefined && !allowsAnyone
-    const added = needsDefault ? people.ruleForOldJobs : undefined
-    const rules = [...rulesOfDatasets(datasets), ...(added === undefined ? [] : [added])]
+    const added = keepsDefault ? keptDefaultRule(people.contacts) : people.ruleForOldJobs
+    const rules = [...rulesOfDatasets(datasets), ...(needsDefault && added !== undefined ? [added] : [])]
     if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
   }
 }

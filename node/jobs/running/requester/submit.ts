@@ -10,6 +10,7 @@ import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
+import { KEPT_DEFAULT } from '../../../core/text/only.ts'
 import type { Finding } from '../../../files/archive/secret-search.ts'
 import type { JobOrigin } from '../../../files/data/dataset-use.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
@@ -31,7 +32,7 @@ import { alternativesOf, demandsOf, type PackedParts, packCandidates, packPypiCa
 import { Feature, isDevSession, withDev, withFeature, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
-import { restrictionField } from '../../people/audience-rules.ts'
+import { restrictionField, settingToKeep } from '../../people/audience-rules.ts'
 import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
 import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
@@ -200,6 +201,8 @@ async function packAndStore(
       ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
+    const keepsDefault =
+      submission.only === undefined && (origin.setting ?? settingToKeep(options.people)) === KEPT_DEFAULT
     const hasChosenProviders = submission.only !== undefined || options.people.only !== ''
     const record = {
       job,
@@ -211,7 +214,8 @@ async function packAndStore(
       origin,
       ...extraFields,
       ...marks,
-      ...(only.length === 0 && hasChosenProviders ? { allowsAnyone: true as const } : {}),
+      ...(only.length === 0 && hasChosenProviders && !keepsDefault ? { allowsAnyone: true as const } : {}),
+      ...(keepsDefault ? { keepsDefault: true as const } : {}),
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
       ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
