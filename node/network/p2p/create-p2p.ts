@@ -1,5 +1,6 @@
 /** Assembles a node's networking: libp2p, gossip, direct channels, adverts, discovery and NAT traversal. */
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
+import { OLDEST_RELEASE } from '../../core/release.ts'
 import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { createAdvertStore } from '../../../protocol/advert/store.ts'
@@ -104,7 +105,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     onStoreError: options.onStoreError,
     mdns: options.mdns ?? false,
     registry: options.registry,
-    version: options.version ?? '0.0.0',
+    version: options.version ?? OLDEST_RELEASE,
     transport: options.transport,
     webSocketTransport: relayTransport && webSockets.transport,
     env: options.webSockets?.env,
