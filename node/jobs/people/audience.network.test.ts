@@ -108,9 +108,7 @@ test('what members show to a relay admits them without the name or command', asy
     const more = { only, waitMs, name: 'canary', command: ['python', 'canary.py'] }
     return await me.wait((await me.submit(await network.submission(undefined, more))).job)
   }
-  await run('anyone')
-  t.true(shown.splice(0).some((bytes) => bytes.includes('canary')))
-  t.is((await run(`${a},${b}`)).outcome?.cause, 'succeeded')
+  for (const only of ['anyone', `${a},${b}`]) t.is((await run(only)).outcome?.cause, 'succeeded')
   t.false(shown.some((bytes) => bytes.includes('canary')))
   const [first, second] = shown.slice(-2).map((bytes) => new Gangs(network.name, createVerify()).verifyCommit(bytes, a))
   t.deepEqual([...(first?.members ?? [])].sort(), [a, b].sort())

@@ -86,6 +86,8 @@ const WITHOUT_RULES = {
   uploader: { sketch: async () => undefined, offerPatch: () => '' },
   library: { names: () => [], version: '' },
   lineage: { datasetsOf: async () => [], track: async () => {} },
+  secrets: { check: async <Job>(job: Job) => job },
+  people: { only: '', contacts: {} },
   rulesOf: () => []
 }
 
