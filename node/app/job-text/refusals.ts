@@ -171,7 +171,7 @@ export function funnelAdvice(
   if (seen === 0 && asked === 0)
     return "no provider was found. `swarm providers` lists providers in all regions (--region searches only one), and `swarm peers` shows this node's connections. Join a network with SWARM_BOOTSTRAP, or offer a machine with `swarm start`"
   if (asked > 0 && answered === 0)
-    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm peers\` shows this node's connections`
+    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm machines\` shows who is offline, and --wait 1h waits for them`
   if (matched === 0 && answered === 0)
     return 'relax the requirements (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what is available'
   return ''

@@ -15,3 +15,11 @@ test('a job that waits for an update says that, also if another provider is busy
     why
   )
 })
+
+test('a job whose providers are offline does not call them busy', (t) => {
+  const job = { phase: 'waiting', funnel: { asked: 1, answered: 0, refusals: [] } } as unknown as JobView
+  t.regex(
+    waitingText({ needs: { nodes: 1 } } as ProgramJob, job, () => []),
+    /^no provider that it may use has answered/
+  )
+})

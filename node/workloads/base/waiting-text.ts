@@ -2,7 +2,7 @@
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from './program-job.ts'
-import { busyProvidersText, priceProblemText } from './replicas/replica-progress.ts'
+import { busyProvidersText, priceProblemText, unansweredText } from './replicas/replica-progress.ts'
 import { poolWaitText } from '../../core/text/waiting-for-busy.ts'
 import { waitsForText } from '../../core/text/waits-for.ts'
 
@@ -21,7 +21,8 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
   if (job.waiting?.outdated !== undefined) return job.waiting.why
   if (job.waiting?.closed !== undefined) return priceProblemText(job.funnel) || job.waiting.why
-  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return priceProblemText(job.funnel)
+  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy))
+    return priceProblemText(job.funnel) || unansweredText(job.funnel)
   const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`
   const hint =
     needs.gpus === undefined && needs.packed !== true

@@ -58,7 +58,7 @@ export class ReplicaProgress {
         if (why === '' && waiting?.outdated !== undefined) return waiting.why
         if (why === '' && waiting?.closed !== undefined)
           return `${WAITING_FOR_PROVIDER_TEXT}: ${closedWaitText(waiting)}`
-        return why || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`
+        return why || unansweredText(funnel) || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'
@@ -103,6 +103,12 @@ export function priceProblemText(
   // Only a budget can give a job a lower price limit than its workload's.
   const units = paidUnits(job.needs)
   return `a replica would cost ${formatAmount(priceMicro * units, currency)} per hour, but --budget leaves ${formatTotal(allowedMicro * units, currency)} for it; raise --budget`
+}
+
+/** Empty unless providers were asked, and none has answered. */
+export function unansweredText(funnel: JobView['funnel'] | undefined): string {
+  const isUnanswered = funnel !== undefined && funnel.asked > 0 && funnel.answered === 0
+  return isUnanswered ? 'no provider that it may use has answered; see `swarm machines` and `swarm only`' : ''
 }
 
 function priceRefusals(funnel: JobView['funnel'] | undefined): JobView['funnel']['refusals'] {
