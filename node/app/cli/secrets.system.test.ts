@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { CODE_FOLDER } from '../../core/installation.ts'
+import { clientPath } from '../../python/_client-path.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
 import { needs } from '../../jobs/running/_network.ts'
 import { SENT_FOLDER, sendLine } from '../../lease/environment/packages/supplied.ts'
@@ -161,4 +162,16 @@ test('the API, the dashboard, MCP and both clients get the refusal', async (t) =
   const python = execa('python3', ['submit.py'], { cwd, env: { ...env, PYTHONPATH: join(CODE_FOLDER, 'node/python') } })
   await t.throwsAsync(python, refusal)
   t.deepEqual(place.node.jobs(), [])
+})
+
+test("a secret in a Python function's global is refused, although it is in no file", async (t) => {
+  const { cwd, env, node } = await placeWith(t, {})
+  const options = { cwd, env: { ...env, PYTHONPATH: await clientPath() } }
+  // The length of this key, which precedes it in a pickle, is the digit 3.
+  const definitions = `import swarm\nKEY = "sk-${'aB3dEf7h'.repeat(6)}"\ndef size(n): return len(KEY)\n`
+  for (const call of ['swarm.job(size)(1)', 'list(swarm.map(size, [1]))'])
+    await t.throwsAsync(execa('python3', ['-c', definitions + call], options), {
+      message: /pickled-call has an OpenAI key/
+    })
+  t.deepEqual(node.jobs(), [])
 })

@@ -31,12 +31,16 @@ const TOKEN_FORMATS = {
     pattern: /A[KS]IA(?<!(?:Credential|AWSAccessKeyId)=....)[A-Z0-9]{16}\b/,
     isHarmless: isPeptide
   },
+  awsSecret: {
+    name: 'an AWS key',
+    pattern: /(?:aws_secret_access_key|AWS_SECRET_ACCESS_KEY)[\\"' \]]{0,4}[=:][\\"' ]{0,4}[A-Za-z0-9+/]{40}(?![\w+/])/
+  },
   google: { name: 'a Google key', pattern: /AIza[\w-]{35}(?![\w-])/ },
   gemini: { name: 'a Gemini key', pattern: /AQ\.[\w-]{40,}/ },
   wandb: { name: 'a W&B key', pattern: /wandb_v1_[\w-]{40,}/ },
   wandbLogin: {
     name: 'a W&B key',
-    pattern: /(?:wandb[. ]login|WANDB_API_KEY|wandb_(?:api_)?key)\b.{1,20}\b[0-9a-f]{40}\b/
+    pattern: /(?:wandb[. ]login|WANDB_API_KEY|wandb(?:_|:\s{1,10})(?:api_)?key)\b.{1,20}\b[0-9a-f]{40}\b/
   },
   jsonWebToken: {
     name: 'a JSON Web Token',
@@ -80,9 +84,9 @@ const FORMATS = Object.entries(TOKEN_FORMATS) as Array<[TokenFormat, Format]>
 /** One pass rules out nearly all texts. Its source also tells whether a cached search used the same table. */
 export const ANY_FORMAT: RegExp = new RegExp(FORMATS.map(([, { pattern }]) => pattern.source).join('|'))
 
-/** Placeholders, and the examples in the manuals of AWS, GitHub, Google and Slack. */
+/** Placeholders, the examples in the manuals of AWS, GitHub, Google and Slack, and the CI token in transformers. */
 const EXAMPLE =
-  /example|x{12}|0{12}|1{12}|1234567890abc|your[-_]?(?:\w+[-_])?(?:token|key)|_16C7e42F292c|_1B4a2e778383|AIzaSyDaGmWKa4JsXZ|-17653672481-/i
+  /example|x{12}|0{12}|1{12}|1234567890abc|your[-_]?(?:\w+[-_])?(?:token|key)|_16C7e42F292c|_1B4a2e778383|AIzaSyDaGmWKa4JsXZ|-17653672481-|hf_94wBhPGp6Krr/i
 /** Also escapes such as `\n` and `\u003d` in JSON, `%3D` in a URL, and the colors of a log or a notebook's traceback. */
 const WORD_BOUNDARY = /(?:^|[^a-z\d]|\\(?:\w|x[\da-f]{2}|u[\da-f]{4})|%[\da-f]{2}|\[[\d;]*[mK])$/i
 const MAX_ESCAPE_LENGTH = 24

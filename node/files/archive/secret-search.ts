@@ -1,6 +1,7 @@
 /** Searches a file's bytes for the secrets of `token-formats.ts`, while something else reads them anyway. */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
+import { inflateSync } from 'node:zlib'
 import { ANY_FORMAT, type Token, type TokenFormat, tokensIn } from '../../core/text/token-formats.ts'
 import { isKeyContent } from './node-folder.ts'
 import type { Repository } from './upload-root.ts'
@@ -30,7 +31,8 @@ const MIN_WORD_LENGTH = 20
 const WORD_BLOCK_BYTES = 12
 /** `wandb.login(key="` precedes its key, and a dot joins the words of a JSON Web Token. */
 const BYTES_BEFORE_WORD = 40
-const BYTES_AFTER_WORD = 24
+/** `aws_secret_access_key = "` is a long word, but its value need not have one. */
+const BYTES_AFTER_WORD = 52
 /** Keys in base64 need not have a long word. Under 8 bytes and with a rare first letter, `indexOf` is fastest. */
 const KEY_MARKERS = ['VATE KE', 'CAESQ']
 const BYTES_AFTER_MARKER = 320
@@ -38,6 +40,10 @@ const BYTES_AFTER_MARKER = 320
 const MAX_BASE64_BYTES = 256
 /** Bounds the memory for a file that is full of them. */
 const MAX_TOKENS = 10_000
+
+const CALL_VARIABLE = 'SWARM_CALL'
+/** A pickle's short string begins with an opcode and its length, which can look like a letter. */
+const BETWEEN_STRINGS = /\x8c[^]|[^ -~\x8c]+/g
 
 const tableOf = (pattern: RegExp): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))))
@@ -105,6 +111,18 @@ export function secretsIn(content: Uint8Array): Secrets | undefined {
 export function secretsOfCommit(root: string, repository: Repository | undefined): Finding[] {
   const secrets = repository?.head && secretsIn(Buffer.from(repository.head.object, 'base64'))
   return secrets === undefined ? [] : [{ ...secrets, file: join(root, '.git', 'COMMIT_EDITMSG') }]
+}
+
+/**
+ * Searches the call that the Python client has pickled into a variable. Its globals and arguments may be in no file,
+ * as in a notebook's kernel.
+ */
+export function secretsOfCall(env: Readonly<Record<string, string>> = {}, dir = '/'): Finding[] {
+  const call = env[CALL_VARIABLE]
+  if (call === undefined) return []
+  const pickle = inflateSync(Buffer.from(call, 'base64')).toString('latin1')
+  const secrets = secretsIn(Buffer.from(pickle.replaceAll(BETWEEN_STRINGS, '\n')))
+  return secrets === undefined ? [] : [{ ...secrets, file: join(dir, 'pickled-call') }]
 }
 
 /** Not even UTF-32 has four zeros in a row. */

@@ -39,6 +39,7 @@ const SAMPLES: Record<TokenFormat, string[]> = {
   gitLab: [`glpat-${word(20)}`],
   slack: [`xoxb-2048-4096-${word(24)}`],
   aws: [`AKIA${word(16).toUpperCase()}`],
+  awsSecret: [`aws_secret_access_key = "${word(12)}/${word(13)}+${word(13)}"`, `AWS_SECRET_ACCESS_KEY: ${word(40)}`],
   google: [`AIza${word(35)}`],
   gemini: [`AQ.Ab8${word(47)}`],
   wandb: [`wandb_v1_${word(27)}_${word(49)}`],
@@ -217,4 +218,8 @@ test('tests and manuals may have what anybody can make, but no token of a servic
 test("Swarm's own programs and examples have no finding", async (t) => {
   const dirs = ['testnet/examples', 'node/python', 'node/app/engines', 'docs'].map((dir) => join(CODE_FOLDER, dir))
   t.deepEqual(await unallowedSecrets(await searchPaths(dirs), dirs, new Set()), [])
+})
+
+test('a W&B key is found below `wandb:` in YAML', (t) => {
+  t.deepEqual(secretsIn(Buffer.from(`wandb:\n  api_key: ${HEX}\n`))?.formats, ['wandbLogin'])
 })

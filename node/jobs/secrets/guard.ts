@@ -7,7 +7,7 @@ import { audienceOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Stored } from '../../core/state/schemas.ts'
 import { readState, writeState } from '../../core/state/state-files.ts'
-import { type Finding, secretsIn } from '../../files/archive/secret-search.ts'
+import { type Finding, secretsIn, secretsOfCall } from '../../files/archive/secret-search.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { withoutDigest } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
@@ -20,7 +20,8 @@ import type { JobSubmission } from '../job.ts'
 type OutgoingJob = Pick<
   JobSubmission,
   'only' | 'withinSetting' | 'datasets' | 'origin' | 'data' | 'image' | 'packages' | 'requirements' | 'requirementsText'
->
+> &
+  Partial<Pick<JobSubmission, 'env'>>
 
 export interface SecretGuardOptions {
   parts: {
@@ -56,6 +57,7 @@ export class SecretGuard {
     const findings = [
       ...packed,
       ...inRequirements(job),
+      ...secretsOfCall(job.env, origin?.dirs?.[0]),
       ...(await this.#inDatasets(job)),
       ...(await inLocalPackages(job)),
       ...(await searchPaths([...inputs, ...context]))

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import type { Substitutes } from '../../files/archive/content-digest.ts'
+import { secretsOfCall } from '../../files/archive/secret-search.ts'
 import { includedOf } from '../../files/archive/include/included.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
@@ -167,7 +168,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         )
         const snapshot = await pinJob(node, requestedJob, folder.copiesDir, undefined, await this.#jobToMatch(previous))
         // A pipeline has checked its steps.
-        const pinned = step === undefined ? await node.secrets.check(snapshot, secrets, filesOf(sources)) : snapshot
+        const findings = [...(secrets ?? []), ...secretsOfCall(env, dir)]
+        const pinned = step === undefined ? await node.secrets.check(snapshot, findings, filesOf(sources)) : snapshot
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
