@@ -139,7 +139,7 @@ async function exclusionOf(dir: string, inner: string, isFile: boolean): Promise
     const isFolder = path !== inner || !isFile
     if (rules.ignores(name, isFolder, false)) return {}
     const rule = rules.gitRule(name, isFolder)
-    const isGitIgnored = rule !== undefined && !(isFile && (await tracked.exempts(inner, rule)))
+    const isGitIgnored = rule !== undefined && !(isFile && (await tracked.has(inner)))
     if (isGitIgnored && rules.ignores(name, isFolder, true)) exclusion ??= { gitRule: ruleText(rule) }
     rules = await readRules(join(dir, path), { rules, name })
   }

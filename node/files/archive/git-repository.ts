@@ -7,7 +7,6 @@ import { callerEnv } from '../../core/caller-env.ts'
 import { nameOf } from './byte-names.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 import { UID_SHIFT } from '../../machine/privileged/monitor/grants/grant.ts'
-import { isNodeWritten } from '../../core/disk/node-written.ts'
 
 const TIMEOUT_MS = 30_000
 const MAX_LIST_BYTES = 256 << 20
@@ -149,29 +148,13 @@ export async function homeOf(uid: number): Promise<string | undefined> {
  * fails, in which case the upload reports what it excludes.
  * @param dir a path with symlinks resolved
  */
-export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Promise<Set<string>> {
+export async function trackedPaths(dir: string): Promise<Set<string>> {
   const paths = new Set<string>()
   const repoRoot = repositoryOf(dir)
   if (repoRoot === undefined) return paths
-  // Checking for modifications runs the repository's filters, and a running confined node could add one after
-  // `withoutFilters` has listed them.
-  if (which === 'unmodified' && isNodeWritten(dir)) return paths
-  const list = ['ls-files', '-z', '-v', '--cached']
-  const runGit = async (): Promise<Buffer> =>
-    await git(
-      dir,
-      which === 'all'
-        ? [...explicitRepoFlags(repoRoot), ...list]
-        : [...(await withoutFilters(repoRoot)), ...list, '--modified']
-    )
-  const listed = await runGit().catch(() => Buffer.of())
-  for (const [file, lines] of Map.groupBy(listed.toString('latin1').split('\0').slice(0, -1), (line) =>
-    line.slice(2)
-  )) {
-    // A modified file is listed a second time, and a file that git does not check has a tag other than H.
-    if (which === 'unmodified' && !lines.every((line) => line.startsWith('H'))) continue
+  const listed = await git(dir, [...explicitRepoFlags(repoRoot), 'ls-files', '-z', '--cached']).catch(() => Buffer.of())
+  for (const file of listed.toString('latin1').split('\0').slice(0, -1))
     for (let path = nameOf(Buffer.from(file, 'latin1')); !paths.has(path); path = dirname(path)) paths.add(path)
-  }
   return paths
 }
 
@@ -196,8 +179,6 @@ export async function withoutFilters(repoRoot: string): Promise<string[]> {
 
 /** The tracked files of a directory and its nested repositories. Git is queried lazily. */
 export class TrackedFiles {
-  /** Tracked paths that were not exempted, because it was unsafe to check them for modifications. */
-  readonly unchecked: string[] = []
   readonly #dir: string
   readonly #lists = new Map<string, Set<string>>()
 
@@ -206,24 +187,12 @@ export class TrackedFiles {
     this.#dir = dir
   }
 
-  /**
-   * Whether a path is exempt from an ignore rule because git tracks it. A `.gitignore` inside the upload still applies
-   * to modified files, because users put their keys into tracked templates that their project ignores. `isOuter` is
-   * true if the rule is not from such a `.gitignore`.
-   */
-  async exempts(path: string, { isOuter }: { isOuter: boolean }): Promise<boolean> {
+  /** Whether git tracks a file, or one below a directory. Git's ignore rules do not apply to such a file. */
+  async has(path: string): Promise<boolean> {
     let folder = dirname(path)
     while (folder !== '.' && !isRepository(join(this.#dir, folder))) folder = dirname(folder)
-    const which = isOuter ? 'all' : 'unmodified'
-    const list = this.#lists.get(`${which} ${folder}`) ?? (await trackedPaths(join(this.#dir, folder), which))
-    this.#lists.set(`${which} ${folder}`, list)
-    if (
-      !isOuter &&
-      list.size === 0 &&
-      (await this.exempts(path, { isOuter: true })) &&
-      isNodeWritten(join(this.#dir, folder))
-    )
-      this.unchecked.push(path)
+    const list = this.#lists.get(folder) ?? (await trackedPaths(join(this.#dir, folder)))
+    this.#lists.set(folder, list)
     return list.has(folder === '.' ? path : path.slice(folder.length + 1))
   }
 }

@@ -143,7 +143,7 @@ async function ruleIgnoringAllFiles(outer: OuterRules, dir: string): Promise<Git
   const rules = IgnoreRules.of([await readPatterns(`${dir}/.gitignore`)], undefined, outer)
   const rule = rules.gitRule(ANY_NAME, false)
   if (rule?.isOuter !== true) return undefined
-  const tracked = await trackedPaths(dir, 'all')
+  const tracked = await trackedPaths(dir)
   const visible = (await readdir(dir, { withFileTypes: true })).filter(({ name }) => !name.startsWith('.'))
   return visible.some((each) => tracked.has(each.name) || (each.isFile() && !rules.ignores(each.name, false)))
     ? undefined

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { Inclusion } from './include/inclusion.ts'
 import type { Included } from './include/included.ts'
-import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
 import { isCredentialPath } from './credentials.ts'
@@ -115,7 +114,7 @@ export async function selectEntries(
     rule?: GitRule
   ): Promise<boolean> => {
     if (rule === undefined || rules.ignores(child.name, child.isFolder, false)) return false
-    return (await tracked.exempts(path, rule)) && !(child.entry.isSymbolicLink() && (await linkEscapes(dir, path)))
+    return (await tracked.has(path)) && !(child.entry.isSymbolicLink() && (await linkEscapes(dir, path)))
   }
   /** @param inherited the rule that ignores the folder, if it is searched only for its tracked files */
   const walk = async (path: string, rules: IgnoreRules, inherited?: GitRule): Promise<void> => {
@@ -145,9 +144,7 @@ export async function selectEntries(
       signal?.throwIfAborted()
       if (excludedPaths.has(join(rootDir, name))) continue
       const isIgnored = isInIgnored || rules.ignores(child.name, child.isFolder)
-      const matchedRule = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
-      // Prefer a rule inside the upload, because it exempts fewer tracked files.
-      const rule = matchedRule?.isOuter === false ? matchedRule : (inherited ?? matchedRule)
+      const rule = inherited ?? (isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined)
       const isLeftOut = isIgnored && !(await isExemptAsTracked(name, child, rules, rule))
       if (inclusion.isInDataset(name, child.entry, isLeftOut)) continue
       if (isLeftOut && (rules.ignores(child.name, child.isFolder, false) || !inclusion.takes(name, child.isFolder))) {
@@ -183,10 +180,6 @@ export async function selectEntries(
     )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   selection.leftOut.push(...inclusion.notes(), ...(await outerLinkNotes(rootDir, outerLinks, rootRules, subdir)))
-  if (tracked.unchecked.length > 0)
-    selection.leftOut.push(
-      `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`
-    )
   return selection
 }
 

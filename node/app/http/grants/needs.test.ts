@@ -3,9 +3,8 @@ import test from 'ava'
 import { forbiddenGrantReason, manualOnlyReason } from '../../../machine/privileged/monitor/grants/paths.ts'
 import { CLIENT_SIDE_RUN_ROUTES } from './described.ts'
 import { GRANTS_BY_ROUTE } from './needs.ts'
-import { CHANGES_GRANTS, noteDataDir } from '../client.ts'
+import { CHANGES_GRANTS } from '../client.ts'
 import { execa } from 'execa'
-import { trackedPaths } from '../../../files/archive/git-repository.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { makePlace } from '../../cli/_harness.ts'
 
@@ -39,29 +38,13 @@ test('a job grants neither a home, nor what a file in an output names', (t) => {
   t.regex(manualOnlyReason(wanted, ['/out']) ?? '', /could have written/)
 })
 
-test('git runs no filter of a repository in an output', async (t) => {
-  const { dataDir, workDir: cwd, env } = makePlace(t)
-  const script = `git init -q; git add .
-    echo '* filter=a' > .gitattributes; git config filter.a.clean 'touch ran; cat'; touch -t 200001010000 train.py
-    mkdir ../data/host; echo '{"written": ["${cwd}"]}' > ../data/host/grants.json`
+test('an upload runs no filter of its repository, which a confined node could have written', async (t) => {
+  const { workDir: cwd, env } = makePlace(t)
+  const script = `git init -q; git add .; echo '*' > .gitignore
+    echo '* filter=a' > .gitattributes; git config filter.a.clean 'touch ran; cat'; touch -t 200001010000 train.py`
   await execa('sh', ['-ec', script], { cwd, env })
-  noteDataDir('socket', dataDir)
-  await trackedPaths(cwd, 'unmodified')
+  t.like((await selectEntries(cwd, { maxEntries: 9 })).entries, [{ path: 'train.py' }])
   t.false(existsSync(`${cwd}/ran`))
-  noteDataDir('socket', cwd)
-  await trackedPaths(cwd, 'unmodified')
-  t.true(existsSync(`${cwd}/ran`))
-})
-
-test.serial('tracked files below swarm-results are left out only beside a confined node, and named', async (t) => {
-  const { dir, dataDir, env } = makePlace(t)
-  const sh = async (script: string) => await execa('sh', ['-ec', script], { cwd: dir, env })
-  await sh('git init -q swarm-results/a; cd swarm-results/a; touch .kept; git add .; echo .kept > .gitignore')
-  const select = async () => await selectEntries(`${dir}/swarm-results/a`, { maxEntries: 9 })
-  noteDataDir('socket', dataDir)
-  t.like((await select()).entries, [{ path: '.gitignore' }, { path: '.kept' }])
-  await sh(`mkdir data/host; echo '{"written": []}' > data/host/grants.json`)
-  t.regex((await select()).leftOut.join(), /^\.kept: tracked but ignored/)
 })
 
 test('many inputs do not widen the grant of another', async (t) => {

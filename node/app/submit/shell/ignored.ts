@@ -42,7 +42,7 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
   const datasets = (fields.data ?? []).flatMap((pair) => /=(.+)/.exec(pair)?.[1] ?? [])
   const excluded = [...datasets, ...(project.without ?? [])].map((path) => resolve(path))
   const without = new Set([...excluded, ...(await Promise.all(excluded.map(realPathOf)))])
-  const tracked = await trackedPaths(root, 'all')
+  const tracked = await trackedPaths(root)
   const search = {
     tracked,
     dir,
@@ -100,7 +100,6 @@ async function ignoredPaths(search: Search): Promise<string[]> {
     const prefix = folder === root ? '' : `${relative(root, folder)}/`
     for (const entry of entries) {
       const { name } = entry
-      // A tracked file is uploaded, unless it is an ignored template that the user has filled in.
       if (entry.isFile() && tracked?.has(prefix + name) === true) continue
       const isFolder = entry.isDirectory()
       // Most entries end here, which keeps the search short among many files.
@@ -119,7 +118,7 @@ async function ignoredPaths(search: Search): Promise<string[]> {
       }
       const rule = rules.gitRule(name, isFolder)
       if (rule === undefined || rules.ignores(name, isFolder, false)) continue
-      if (!entry.isFile() || !(await nested.exempts(relative(root, path), rule))) ignored.push(path)
+      if (!entry.isFile() || !(await nested.has(relative(root, path)))) ignored.push(path)
     }
     const isPartial = entries.length === MAX_ENTRIES.folder && ignored.length > 0 && !isWithin(dir, folder)
     found.push(...(isPartial ? [folder] : ignored))

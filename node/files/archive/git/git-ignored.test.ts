@@ -129,7 +129,7 @@ test('a requirements file with a literal password is left out, unless .swarmigno
   t.deepEqual(await reported(t, { ...files('anna:s3cret@'), '.swarmignore': '!requirements.txt' }), [])
 })
 
-test('an ignored file is left out if it is modified, or is untracked beside a tracked one', async (t) => {
+test('a tracked file is uploaded although it is ignored and modified, but not an untracked one beside it', async (t) => {
   const tracked = { 'a.yaml': '', 'b.yaml': '', 'out/.gitkeep': '' }
   const dir = folder(t, { ...tracked, 'out/own.json': '', '.gitignore': '*.yaml\nout/', '.swarmignore': '!*.json' })
   execFileSync('git', ['init', '--quiet', dir])
@@ -139,7 +139,7 @@ test('an ignored file is left out if it is modified, or is untracked beside a tr
   const { entries } = await selectEntries(dir, { maxEntries: 100 })
   t.deepEqual(
     entries.map(({ path }) => path),
-    ['.gitignore', '.swarmignore', 'out', 'out/.gitkeep']
+    ['.gitignore', '.swarmignore', 'a.yaml', 'b.yaml', 'out', 'out/.gitkeep']
   )
 })
 
@@ -257,7 +257,7 @@ asRoot("[needs root] a node under sudo runs no program that a user's repository 
   process.env = { ...env, SUDO_UID: '65534' }
   const uploaded = await upload('p')
   t.false(existsSync(join(root, 'ran')))
-  t.deepEqual(uploaded.files, ['.gitattributes', '.gitignore', 'a.pt', 'b.pt'])
+  t.deepEqual(uploaded.files, ['.gitattributes', '.gitignore', 'a.pt', 'b.pt', 'c.pt'])
 })
 
 test("code and settings that hold the project's absolute path get a warning", async (t) => {

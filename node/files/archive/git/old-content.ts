@@ -84,9 +84,8 @@ function createIgnoreCheck(root: string): (path: string, isTracked: boolean) => 
     if (path === '.') return false
     if (await ignores(dirname(path), isTracked, true)) return true
     const rules = await rulesIn(dirname(path))
-    const rule = rules.gitRule(basename(path), isFolder)
-    // As in the upload, a rule from outside the project does not apply to a tracked file.
-    return rules.ignores(basename(path), isFolder, rule !== undefined && !(isTracked && rule.isOuter))
+    // As in the upload, git's rules do not apply to a tracked file.
+    return rules.ignores(basename(path), isFolder, isTracked ? false : undefined)
   }
   return ignores
 }
