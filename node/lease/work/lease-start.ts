@@ -9,6 +9,8 @@ import type { LeaseWorkOptions } from './parts/parts.ts'
 import type { ConnectedParts } from './wiring.ts'
 import { withProgress } from './parts/reports.ts'
 
+const PRESTARTED = 'torchrun'
+
 export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>
   parts: ConnectedParts
@@ -199,14 +201,14 @@ export class LeaseStart {
   }
 
   /**
-   * Prestarts a pip-installed program such as torchrun, so that its imports run while Ray starts. Waits for `prepared`
-   * first, or the program would miss the working directory and packages.
+   * Prestarts torchrun, so that its imports run while Ray starts. The imports of other commands may read the working
+   * directory, which is not final yet. Waits for `prepared` first, or torchrun would miss the job's packages.
    */
   async #prestartProgram(prepared: Promise<void>): Promise<void> {
     const { lease, parts } = this.#options
     const { command = [], isPerNode = false, driver } = lease.info() ?? {}
-    const [program = ''] = command
-    if ((!isPerNode && driver !== lease.self) || !(await parts.environment.hasProgram(program))) return
+    const startsHere = isPerNode || driver === lease.self
+    if (command[0] !== PRESTARTED || !startsHere || !(await parts.environment.hasProgram(PRESTARTED))) return
     await prepared
     parts.program.startAhead(command, isPerNode)
   }

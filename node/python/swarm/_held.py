@@ -1,4 +1,4 @@
-"""Prepares the start of a program from the job's environment, such as torchrun, while Ray still starts.
+"""Prepares the start of torchrun from the job's environment, while Ray still starts.
 
 `python _held.py PROGRAM ARG...` does the imports of the program if it is a Python script, which takes torchrun more
 than a second of CPU time. The program itself starts after a newline on standard input, and never if the input ends
