@@ -192,7 +192,7 @@ withSshd('a pipeline, a study and a map are collected later [needs root, sshd]',
   await run(0, 'map', 'stop', 'slow')
 })
 
-withSshd('other commands, and hosts without a current Swarm, are refused by name [needs root, sshd]', async (t) => {
+withSshd('other commands, and hosts without a working Swarm, are refused by name [needs root, sshd]', async (t) => {
   const { dir, run } = laptopAndHost(t)
   t.regex((await run(2, '--on', 'lab', 'stop')).stderr, /--on does not apply to `swarm stop`/)
   t.regex((await run(2, 'serve', 'list')).stderr, /SWARM_ON does not apply/)
@@ -201,7 +201,7 @@ withSshd('other commands, and hosts without a current Swarm, are refused by name
   write(dir, { 'host/host/machine': 'login7' })
   t.regex((await run(120, '--on', 'root@lab', 'ps')).stderr, /use --on root@login7/)
   write(dir, { 'host-bin/swarm': '#!/bin/sh\nexit 2' })
-  t.regex((await run(120, 'ps')).stderr, /Swarm on lab is too old/)
+  t.regex((await run(120, 'ps')).stderr, /Swarm failed on lab with exit code 2/)
   write(dir, { 'host-bin/swarm': '#!/bin/sh\nexec no-such-program' })
   t.regex((await run(120, 'ps')).stderr, /Swarm is not installed on lab/)
 })
