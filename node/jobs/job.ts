@@ -107,6 +107,8 @@ export interface JobSubmission extends PartOf<'job'> {
   repository?: Repository | undefined
   /** Where the upload and the home directory lie on the user's machine, which with `--on` is not this node's. */
   localPaths?: LocalPaths | undefined
+  /** The user's time zone, which is the default for the variable TZ. */
+  timeZone?: string | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /**

@@ -335,6 +335,8 @@ export interface ProgramJob {
         home: string
       }
     | undefined
+  /** the user's time zone, which is the default for the variable TZ */
+  timeZone?: string | undefined
   modulesIn?: Array<string> | undefined
   data?:
     | Array<{

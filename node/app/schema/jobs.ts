@@ -178,6 +178,7 @@ const SubmitFields = z.strictObject({
     .object(all(AbsolutePath, 'project', 'home'))
     .optional()
     .describe("the real paths of the upload and of the home directory on the user's machine"),
+  timeZone: z.string().max(256).optional().describe("the user's time zone, which is the default for the variable TZ"),
   modulesIn: z
     .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)

@@ -35,11 +35,11 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
 }
 
 /**
- * Removes `needs.packed` (whether the job may share a unit with others) and where the project lies, for comparing jobs.
- * They do not affect results.
+ * Removes `needs.packed` (whether the job may share a unit with others), and where the project and its user are, for
+ * comparing jobs. Work is not repeated because a laptop has traveled.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
-  const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined }
+  const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined, timeZone: undefined }
   if (job.repository === undefined) return compared
   // The name of the git state changes with the times of the files.
   return { ...compared, repository: { ...job.repository, stateFile: undefined, problem: undefined } }

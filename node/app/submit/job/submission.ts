@@ -28,6 +28,7 @@ import { inPlaceProblem } from '../../../jobs/fields/in-place.ts'
 import { rangeProblem } from '../../../jobs/fields/range.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { localPathsOf } from '../local-paths.ts'
+import { timeZoneOf } from '../time-zone.ts'
 import { readRepository, withRelativeScripts } from '../repository.ts'
 import { totalProblem } from '../../../jobs/fields/total.ts'
 
@@ -149,6 +150,8 @@ export function readSubmission(
     confirm: needsConfirmation,
     ...(repository && { repository }),
     ...(localPaths && { localPaths }),
+    // An image has its own time zone, as with `docker run`, and often no other.
+    ...(image === undefined && { timeZone: timeZoneOf(env) }),
     ...(split && { split }),
     ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

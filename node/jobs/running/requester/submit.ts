@@ -317,7 +317,11 @@ function envOf(submission: JobSubmission): Record<string, string> {
     Boolean
   )
   return {
-    ...omitUndefined({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
+    ...omitUndefined({
+      SWARM_NOTE: note,
+      TZ: submission.timeZone,
+      TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission)
+    }),
     ...env,
     ...encodeFields({
       placed: submission.data?.flatMap(({ name, placeIn }) => (placeIn === undefined ? [] : { name, placeIn })),
