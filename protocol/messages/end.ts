@@ -41,6 +41,7 @@ export const ReasonCode = {
   environment: 'environment',
   ptxDriver: 'ptx-driver',
   setupScript: 'setup-script',
+  background: 'background',
   /** Only in stored outcomes. */
   logLimit: 'log-limit',
   noTunnel: 'no-tunnel',

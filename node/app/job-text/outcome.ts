@@ -48,7 +48,8 @@ export function exitCodeOf(outcome: Outcome, started: boolean): number {
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && outcome.reasonCode !== ReasonCode.strict
+  const isSwarmsVerdict = outcome.reasonCode === ReasonCode.strict || outcome.reasonCode === ReasonCode.background
+  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && !isSwarmsVerdict
   return isProgramExit && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
@@ -100,6 +101,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`
   if (code === ReasonCode.strict)
     return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
+  if (code === ReasonCode.background) return `the program exited with 0${onProvider}, but ${plain(detail)}`
   if (code === ReasonCode.setupScript) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
     return `the setup script failed${onProvider}: ${plain(outcome.diagnosis?.setupSummary ?? detail)}${advice}`

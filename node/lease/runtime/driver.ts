@@ -3,13 +3,14 @@
  * through RAY_ADDRESS.
  */
 import { failureExcerpt } from '../../core/text/last-words.ts'
+import { identifyProcess } from '../../machine/privileged/host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { SandboxPaths, serviceVariables } from '../sandbox/spec.ts'
 import { withoutMarks } from '../../files/logs/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { hostPort } from './ray/arguments.ts'
 import { RayPort } from './ray/ports.ts'
-import { shutDown, type StartHelper } from './shutdown.ts'
+import { awaitBackground, shutDown, type StartHelper } from './shutdown.ts'
 import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
 import { keepTrimmed } from './log-trim.ts'
@@ -55,6 +56,11 @@ export interface DriverOptions {
   demandsRay?: boolean
   /** Set if the job has no cluster. `ray.init` then starts one, as it does on any machine. Default false. */
   withoutCluster?: boolean
+  /**
+   * If set, a program that succeeds ends with its last working process, and not with its first. They are recognized by
+   * this unique value, which the program gets in a variable.
+   */
+  backgroundMark?: string | undefined
 }
 
 /** How a program ended. */
@@ -74,6 +80,8 @@ export interface DriverExit {
    * exit code 143.
    */
   hasHandledStop?: boolean
+  /** Whether a background process was stopped that may have had work left. */
+  hasUnfinishedBackground?: boolean
   /** Up to 20 log lines that explain the exit: the last ones, plus an earlier error if they only refer to it. */
   lastLines: string[]
   /** How it ended in a few words, such as `exit code 3` or `out of memory: limit 800 MiB`. */
@@ -112,6 +120,8 @@ const RAY_OUT_OF_MEMORY = /\bray\.exceptions\.OutOfMemoryError\b|`RAY_memory_usa
 /** Ray names the member whose memory ran out in a hint at the end of that message. */
 const RAY_OOM_MEMBER_ADDRESS = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
 const SANDBOX_PATH = /^\/(work|data|ray|env|swarm)(\/|$)/
+/** See `DriverOptions.backgroundMark`. */
+export const MARK_VARIABLE = 'SWARM_PROGRAM_MARK'
 /** The wrapper that prestarts a program; see `DriverOptions.held`. */
 const HELD_SCRIPT = `${SandboxPaths.swarm}/swarm/_held.py`
 
@@ -259,15 +269,23 @@ export function followDriver(
   startShutdownHelper?: StartHelper
 ): Driver {
   const deadline = Promise.withResolvers<void>()
+  const stopRequested = Promise.withResolvers<void>()
+  const first = identifyProcess(running.pid) ?? { pid: running.pid, startTime: '0' }
   let shutdown: Promise<boolean> | undefined
   let firstExit: Pick<DriverExit, 'signal'> | undefined
-  const { stderrFile } = options
+  const { stderrFile, backgroundMark } = options
   const stopTrimming = keepTrimmed(options.logFile)
   const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile)
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
     // Child processes may still be saving and printing.
-    const hasHandledStop = await shutdown
+    const isWaitedFor = exit.code === 0 && shutdown === undefined && backgroundMark !== undefined
+    const stop = { requested: stopRequested.promise, deadline: deadline.promise }
+    const background =
+      isWaitedFor && startShutdownHelper !== undefined
+        ? await awaitBackground(first, `${MARK_VARIABLE}=${backgroundMark}`, startShutdownHelper, stop)
+        : undefined
+    const hasHandledStop = (await shutdown) || background?.hasHandledStop
     await endCopy?.()
     stopTrimming()
     const markedLines = await lastLines(options.logFile, Infinity, LOG_TAIL_BYTES)
@@ -280,7 +298,8 @@ export function followDriver(
       ...exit,
       oomKilled,
       starvedAddress,
-      ...(hasHandledStop && { hasHandledStop })
+      ...(hasHandledStop && { hasHandledStop }),
+      ...(background?.isUnfinished && { hasUnfinishedBackground: true })
     }
     return { ...exitStatus, lastLines: failureExcerpt(log), summary: summariseExit(exitStatus, memoryMib) }
   })
@@ -290,6 +309,7 @@ export function followDriver(
     begin: () => void running.stdin.end('\n'),
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
+      stopRequested.resolve()
       // Slurm signals every process, so a wrapper script can exit before this call while its child is still saving.
       const maySave =
         graceMs > SHORT_GRACE_MS && (isSignaled || firstExit === undefined || firstExit.signal === 'SIGTERM')

@@ -18,7 +18,8 @@ import {
 import { type AttachmentOptions, attachmentProgram, imageAttachmentSpec, saverSpec } from './attachment.ts'
 import { headArguments, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
 import { openDashboard } from './ray/dashboard.ts'
-import { type Driver, type DriverOptions, followDriver } from './driver.ts'
+import { omitUndefined } from '../../core/given.ts'
+import { type Driver, type DriverOptions, followDriver, MARK_VARIABLE } from './driver.ts'
 import { RayError, RayErrorCode } from './errors.ts'
 import { gcsOf, plainLine } from './ray/launcher.ts'
 import { RayPort } from './ray/ports.ts'
@@ -120,9 +121,11 @@ export class RayLease {
     // Jobs have no stdin. A prestarted (`held`) program needs the pipe for `begin`, and `_held.py` then replaces it
     // with /dev/null.
     const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
-    const running = await this.#exec(() => ({ ...this.#programSpec(options), ...input }))
+    const own = { ...options.own, ...omitUndefined({ [MARK_VARIABLE]: options.backgroundMark }) }
+    const running = await this.#exec(() => ({ ...this.#programSpec({ ...options, own }), ...input }))
     running.stdin.on('error', () => {})
-    const startHelper: StartHelper = (pids) => this.#exec(() => shutdownSpec(pids, options.logFile, this.#root))
+    const startHelper: StartHelper = (request) =>
+      this.#exec(() => shutdownSpec(request, options.stderrFile ?? options.logFile, this.#root))
     const driver = followDriver(running, options, this.#options.limits.memoryMib, startHelper)
     this.#drivers.add(driver)
     void driver.exited.then(() => this.#drivers.delete(driver))

@@ -2,14 +2,23 @@
  * Graceful shutdown of a program. A helper, `node/python/_swarm_shutdown`, signals its processes from inside the
  * sandbox, which needs no privileges and works the same in every kind of sandbox.
  */
-import { namespacePids, parentOf, sessionOf } from '../../machine/privileged/host/process-table.ts'
+import {
+  allPids,
+  commandLine,
+  identifyProcesses,
+  namespacePids,
+  parentOf,
+  type ProcessId,
+  sessionOf
+} from '../../machine/privileged/host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { SandboxPaths, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
 /** How long the helper gets to kill the program. It runs as the job's user, so the job can obstruct it. */
 const KILL_TIMEOUT_MS = 2000
-/** The helper's exit code if the program handled the signal; see its `main.py`. */
+/** The helper's exit codes; see its `main.py`. */
 const EXIT_HANDLED = 10
+const EXIT_UNFINISHED = 11
 
 /** A program's processes, by their pids inside the sandbox. */
 export interface ProgramPids {
@@ -19,12 +28,27 @@ export interface ProgramPids {
   session: number[]
 }
 
-export type StartHelper = (pids: ProgramPids) => Promise<SandboxProcess>
+/** Asks the helper to wait for what a program has left running. `mark` is a variable of the program, as NAME=VALUE. */
+interface BackgroundRequest extends Pick<ProgramPids, 'session'> {
+  mark: string
+}
 
-export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): ExecSpec {
+type HelperRequest = ProgramPids | BackgroundRequest
+
+export type StartHelper = (request: HelperRequest) => Promise<SandboxProcess>
+
+/** How a program's background processes ended. */
+export interface BackgroundEnd {
+  /** Whether one was stopped that may have had work left. */
+  isUnfinished: boolean
+  /** See `DriverExit.hasHandledStop`. */
+  hasHandledStop: boolean
+}
+
+export function shutdownSpec(request: HelperRequest, logFile: string, root: string): ExecSpec {
   const script = `${root}${SandboxPaths.swarm}/_swarm_shutdown/main.py`
   return {
-    argv: [root + RUNTIME_PYTHON, '-I', '-S', script, JSON.stringify(pids)],
+    argv: [root + RUNTIME_PYTHON, '-I', '-S', script, JSON.stringify(request)],
     env: { LANG: 'C.UTF-8' },
     cwd: '/',
     stdout: logFile
@@ -50,6 +74,34 @@ export async function shutDown(
   const hasExited = await Promise.race([program.exited.then(() => true), deadline.then(() => false)])
   if (!hasExited) program.kill('SIGKILL')
   return code === EXIT_HANDLED
+}
+
+/**
+ * Resolves when the processes that a program has left running have exited, or were stopped because all were idle.
+ * @param program has exited
+ * @param stop shuts them down once `requested` resolves, and kills them at the `deadline`
+ */
+export async function awaitBackground(
+  program: ProcessId,
+  mark: string,
+  startHelper: StartHelper,
+  stop: { requested: Promise<void>; deadline: Promise<void> }
+): Promise<BackgroundEnd> {
+  // Most programs leave nothing, and the helper would delay their end.
+  if (!hasYoungerProcess(program)) return { isUnfinished: false, hasHandledStop: false }
+  const { session } = programPids(program.pid)
+  const helper = await startHelper({ session, mark }).catch(() => undefined)
+  void stop.requested.then(() => helper?.stdin.write('\n'))
+  const code = helper && (await followHelper(helper, stop.deadline))
+  const hasFailed = code !== 0 && code !== EXIT_HANDLED
+  const isUnfinished = code === EXIT_UNFINISHED || (hasFailed && sessionOf(program.pid).length > 0)
+  return { isUnfinished, hasHandledStop: code === EXIT_HANDLED }
+}
+
+/** Kernel threads have no command line. */
+function hasYoungerProcess({ startTime }: ProcessId): boolean {
+  const younger = identifyProcesses(allPids()).filter((each) => Number(each.startTime) >= Number(startTime))
+  return younger.some(({ pid }) => commandLine(pid).length > 0)
 }
 
 async function tryToStart(

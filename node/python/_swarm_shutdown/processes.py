@@ -13,6 +13,8 @@ from typing import NamedTuple
 SHELLS = {"sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"}
 STDIN, STDOUT, STDERR = 0, 1, 2
 MAX_READ_BYTES = 1 << 20
+TCP_LISTEN = b"0A"
+UNIX_ACCEPTS = b"00010000"
 
 
 class OpenFile(NamedTuple):
@@ -29,6 +31,9 @@ class Process:
     name: str = field(compare=False)
     parent: int = field(compare=False)
     session: int = field(compare=False)
+    # Its CPU time when it was read, and that of its children that had exited.
+    own_ticks: int = field(compare=False)
+    child_ticks: int = field(compare=False)
 
     def send(self, number: int) -> None:
         with suppress(ProcessLookupError, PermissionError):
@@ -46,6 +51,14 @@ class Process:
         with suppress(OSError):
             return os.path.basename(os.readlink(f"/proc/{self.pid}/exe")) in SHELLS
         return False
+
+    def program(self) -> str:
+        """Its name, or that of the module which it runs with `python -m`."""
+        words = _read(self.pid, "cmdline").decode(errors="replace").split("\0")
+        return words[2].partition(".")[0] if self.name.startswith("python") and words[1:2] == ["-m"] else self.name
+
+    def has_variable(self, assignment: str) -> bool:
+        return assignment.encode() in _read(self.pid, "environ").split(b"\0")
 
     def script_has_kill(self) -> bool:
         """A shell has its script in its command line, or keeps that file open."""
@@ -82,12 +95,30 @@ def read_process(pid: int) -> Process | None:
     if not fields or fields[0] in (b"Z", b"X"):
         return None
     name = head.partition(b"(")[2].decode(errors="replace")
-    return Process(pid, int(fields[19]), name, parent=int(fields[1]), session=int(fields[3]))
+    return Process(
+        pid,
+        int(fields[19]),
+        name,
+        parent=int(fields[1]),
+        session=int(fields[3]),
+        own_ticks=int(fields[11]) + int(fields[12]),
+        child_ticks=int(fields[13]) + int(fields[14]),
+    )
 
 
 def all_processes() -> list[Process]:
     found = (read_process(int(name)) for name in os.listdir("/proc") if name.isdigit())
     return [process for process in found if process is not None]
+
+
+def listening_sockets() -> set[int]:
+    """The inodes of TCP and Unix sockets that accept connections."""
+
+    def rows(table: str) -> list[list[bytes]]:
+        return [line.split() for line in _read(os.getpid(), f"net/{table}").splitlines()[1:]]
+
+    tcp = {int(row[9]) for row in rows("tcp") + rows("tcp6") if row[3:4] == [TCP_LISTEN] and len(row) > 9}
+    return tcp | {int(row[6]) for row in rows("unix") if row[3:4] == [UNIX_ACCEPTS] and len(row) > 6}
 
 
 def with_descendants(roots: list[Process], among: list[Process]) -> list[Process]:

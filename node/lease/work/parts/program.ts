@@ -2,12 +2,13 @@
  * Runs the program of a lease on this member, with its variables and its log. With `--per-node` the lead
  * (`info().driver`) also merges the logs of all members. `Driver` is Ray's term for the program's process.
  */
+import { randomUUID } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
-import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { isStartupSafeEnv, type Driver, type DriverExit, type DriverOptions } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
@@ -44,6 +45,15 @@ import { Watchdog } from '../../../files/job-api/watchdog.ts'
  * SIGKILL.
  */
 const KILLED_EXIT_CODE = 137
+
+const UNFINISHED_BACKGROUND = {
+  cause: EndCause.failed,
+  reasonCode: ReasonCode.background,
+  exitCode: 125,
+  signal: '',
+  detail:
+    'idle background processes were stopped; end the script with `wait` for those that have work, and `kill` the others'
+} as const
 
 /** The initial and maximum delay of the exponential backoff for fetching the program's variables. */
 const RETRY_MS = 100
@@ -264,7 +274,7 @@ export class LeaseProgram {
   }
 
   async #execute({ command, rank }: Execution, held = false): Promise<Driver> {
-    const { ray } = this.#options
+    const { ray, info } = this.#options
     const surroundings = await this.surroundings(rank)
     const logFile = this.#logFile(rank)
     const marksStderr = decodeFields(surroundings.env).marksStderr
@@ -272,6 +282,8 @@ export class LeaseProgram {
     if (marksStderr) await appendFile(logFile, STDOUT_MARK)
     return await ray.startDriver({
       held,
+      // Slurm ends a job with its script.
+      backgroundMark: info()?.features?.includes(Feature.slurm) === true ? undefined : randomUUID(),
       waitsForRay: this.#options.isAheadOfRay(),
       argv: withProjectPaths(this.#options.mpi?.command(command) ?? command, surroundings.env),
       logFile,
@@ -380,6 +392,7 @@ export class LeaseProgram {
 /** Converts a program's exit into an outcome. `peer` is the provider on which the cause occurred. */
 function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
   const { code, signal, oomKilled, summary, lastLines } = exit
+  if (exit.hasUnfinishedBackground === true) return { ...UNFINISHED_BACKGROUND, peer, lastLines }
   const cause = code === 0 ? EndCause.succeeded : oomKilled ? EndCause.outOfMemory : EndCause.failed
   return {
     cause,
