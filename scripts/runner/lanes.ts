@@ -39,6 +39,7 @@ const NEEDS_OWN_WORKER = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bpr
  */
 const MUTATES_GLOBALS =
   /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|syncBuiltinESMExports|(process\.env|globalThis|Date\.now)\S* = )/
+const SETS_VARIABLE_ON_IMPORT = /^process\.env\S* = /m
 const SERIAL = /\btest\.serial\b/
 const AFTER_HOOK = /\.after(\.always)?\(/
 const SPAWNS_PROCESSES = /\bnode:child_process\b/
@@ -101,7 +102,7 @@ export class SystemQueue {
   readonly #waiting: Map<string, string>
 
   constructor(files: string[], root: string) {
-    this.#waiting = new Map(files.map((file) => [file, workerKind(file, readFileSync(join(root, file), 'utf8'))]))
+    this.#waiting = new Map(files.map((file) => [file, workerKind(file, join(root, file))]))
   }
 
   /** Dequeues the first file, and later ones that can share its worker. */
@@ -125,8 +126,10 @@ export class SystemQueue {
  * Files of the same kind can share a worker. A file with an `after` hook gets its own, because in a shared worker the
  * hook would leave its processes running until all files have finished.
  */
-function workerKind(file: string, text: string): string {
-  if (needsOwnWorker(text) || AFTER_HOOK.test(text)) return file
+function workerKind(file: string, path: string): string {
+  const text = readFileSync(path, 'utf8')
+  const setsVariables = importedSources(path, text).some((source) => SETS_VARIABLE_ON_IMPORT.test(source))
+  if (needsOwnWorker(text) || AFTER_HOOK.test(text) || setsVariables) return file
   return USES_SHARED_FIXTURE.test(text) ? 'with the shared stage' : 'plain'
 }
 
