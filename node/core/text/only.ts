@@ -10,10 +10,11 @@ export const ANYONE = 'anyone'
 
 /**
  * What a workload stores in place of the setting, if the default kept strangers out at its start. It is wider than
- * `friends` by the machines of their join tokens, and by a private network's members. No user can write it, since a
- * name has no space.
+ * `friends` by the machines of their join tokens. No user can write it, since a name has no space.
  */
 export const KEPT_DEFAULT = 'the default'
+/** The same in a private network. It restricts nothing there, but keeps strangers out if the node leaves. */
+export const KEPT_MEMBERS = 'the members'
 
 /**
  * Where jobs go while the user has chosen no rule. Whoever joins a private network has chosen its members, and joining

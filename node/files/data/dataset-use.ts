@@ -26,7 +26,7 @@ export interface JobOrigin {
   results?: string[]
   /**
    * The value of the node's `only` setting (the allowed providers) when the workload was submitted, or
-   * `KEPT_DEFAULT`. Absent for a job without a workload.
+   * `KEPT_DEFAULT` or `KEPT_MEMBERS`. Absent for a job without a workload.
    */
   setting?: string | undefined
   /** A file with a known secret, for which only the user's own machines may get the job. */

@@ -101,8 +101,8 @@ export interface JobRecord {
   origin?: JobOrigin
   /** Set if the user has chosen `anyone` for it, as opposed to a network's default. */
   allowsAnyone?: true
-  /** Set if the default kept strangers out at its submission. That still holds if the node joins another network. */
-  keepsDefault?: true
+  /** Set if it was submitted in a private network without a rule. Strangers stay out if the node leaves that. */
+  isForMembers?: true
   /** The image in which its program runs. Absent if it needs none. */
   image?: JobImage
   /**

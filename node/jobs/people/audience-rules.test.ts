@@ -1,6 +1,6 @@
 import test from 'ava'
 import { audienceOf } from '../../../protocol/requester/audience.ts'
-import { KEPT_DEFAULT } from '../../core/text/only.ts'
+import { KEPT_DEFAULT, KEPT_MEMBERS } from '../../core/text/only.ts'
 import { DEFAULT_RULE, type JobWithRules, type RuleContext, rulesOfJob } from './audience-rules.ts'
 
 const PEER = `12D3KooW${'x'.repeat(44)}`
@@ -23,7 +23,8 @@ const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp
   [{ origin: { setting: 'friends' } }, { setting: 'anna' }, 'a'],
   [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anyone' }, 'me a b'],
   [{ origin: { setting: KEPT_DEFAULT } }, {}, 'me a b'],
-  [{ origin: { setting: KEPT_DEFAULT } }, { contacts: { ...contacts, isPrivate: true } }, 'anyone'],
+  [{ origin: { setting: KEPT_MEMBERS } }, { contacts: { ...contacts, isPrivate: true } }, 'anyone'],
+  [{ origin: { setting: KEPT_MEMBERS } }, { setting: 'anyone' }, 'me a b'],
   [{ origin: { setting: KEPT_DEFAULT } }, { setting: 'anna' }, 'a'],
   [{ only: 'anyone', origin: { setting: KEPT_DEFAULT } }, { defaultRule: DEFAULT_RULE }, 'anyone'],
   [{ origin: { setting: '' } }, { defaultRule: DEFAULT_RULE }, 'me a b'],

@@ -14,7 +14,15 @@ import {
 } from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { ANYONE, isMemberEntry, isWithin, KEPT_DEFAULT, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import {
+  ANYONE,
+  isMemberEntry,
+  isWithin,
+  KEPT_DEFAULT,
+  KEPT_MEMBERS,
+  nameKey,
+  ONLY_KEYWORDS
+} from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { claimAdvice } from './claimed-names.ts'
@@ -115,13 +123,15 @@ export interface RuleContext {
 
 /** What a workload or a deferred job stores at its submission, so that a wider setting does not affect it later. */
 export function settingToKeep(node: Pick<RuleContext, 'contacts' | 'defaultRule'> & { only: string }): string {
-  const keepsStrangersOut = node.defaultRule !== undefined || (node.only === '' && node.contacts.isPrivate === true)
-  return keepsStrangersOut ? KEPT_DEFAULT : node.only
+  if (node.defaultRule !== undefined) return KEPT_DEFAULT
+  return node.only === '' && node.contacts.isPrivate === true ? KEPT_MEMBERS : node.only
 }
 
-/** The rule of work that started with `KEPT_DEFAULT`. A private network has no strangers to keep out. */
-export function keptDefaultRule({ isPrivate }: Contacts): AudienceRule | undefined {
-  return isPrivate === true ? undefined : DEFAULT_RULE
+/** The rule of a setting that was stored at a submission. */
+export function ruleOfKept(setting: string, { isPrivate }: Contacts): AudienceRule | undefined {
+  if (setting === KEPT_MEMBERS) return isPrivate === true ? undefined : DEFAULT_RULE
+  if (setting === KEPT_DEFAULT) return DEFAULT_RULE
+  return parseRule(setting || ANYONE, `the setting only=${setting} at the workload's start`)
 }
 
 /**
@@ -143,9 +153,7 @@ export function rulesOfJob(
     parseRule(only ?? ANYONE),
     obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
     obeysDefault ? defaultRule : undefined,
-    settingAtStart === KEPT_DEFAULT
-      ? keptDefaultRule(contacts)
-      : parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
+    ruleOfKept(settingAtStart ?? '', contacts),
     origin?.secretIn === undefined ? undefined : parseRule('mine', `the secret in ${origin.secretIn} (only mine)`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
-import { KEPT_DEFAULT } from '../../core/text/only.ts'
+import { KEPT_DEFAULT, KEPT_MEMBERS } from '../../core/text/only.ts'
 import { assertRestrictionsKept, mayBeStricter } from './privacy.ts'
 import type { ProgramJob } from './program-job.ts'
 
@@ -15,6 +15,8 @@ const ROWS: Array<[previous: ProgramJob, current: ProgramJob, 'kept' | 'replaced
   [byDefault, job('friends'), 'replaced'],
   [job('anyone'), byDefault, 'replaced'],
   [job(undefined), byDefault, 'replaced'],
+  [job(undefined), job(undefined, KEPT_MEMBERS), 'kept'],
+  [job('member:anna'), job(undefined, KEPT_MEMBERS), 'refused'],
   [job('friends'), byDefault, 'refused'],
   [job(undefined, 'mine'), byDefault, 'refused']
 ]

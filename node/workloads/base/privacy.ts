@@ -2,7 +2,7 @@
  * Keeps privacy restrictions in force for the jobs of a workload: `--only` (which providers may run a job), `--forget`
  * (providers retain nothing of it), and the provider restrictions of datasets.
  */
-import { ANYONE, isWithin, KEPT_DEFAULT } from '../../core/text/only.ts'
+import { ANYONE, isWithin, KEPT_DEFAULT, KEPT_MEMBERS } from '../../core/text/only.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ProgramJob } from './program-job.ts'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
@@ -28,11 +28,12 @@ export function restrictions(rules: Iterable<string>): { restrictedBy?: string[]
 
 /** The providers that a job may use: its `--only`, or else the setting `only` at the time of its submission. */
 export function allowedProvidersOf({ only, origin }: ProgramJob): string {
-  return only ?? (origin?.setting || ANYONE)
+  const { setting = '' } = origin ?? {}
+  return only ?? (setting === '' || setting === KEPT_MEMBERS ? ANYONE : setting)
 }
 
 function hasChosenSetting({ origin: { setting = '' } = {} }: ProgramJob): boolean {
-  return setting !== '' && setting !== KEPT_DEFAULT
+  return !['', KEPT_DEFAULT, KEPT_MEMBERS].includes(setting)
 }
 
 /** A training job gets its service's model and variables, so by default it is as private as the service. */

@@ -9,17 +9,12 @@ import { audienceOf, isInAudience, withPoolProviders } from '../../../../protoco
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
+import { KEPT_MEMBERS } from '../../../core/text/only.ts'
 import type { DatasetUse } from '../../../files/data/dataset-use.ts'
 import type { DatasetRules, PlannedJob, Restriction, WiderJob } from '../../dataset-rules.ts'
 import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import {
-  keptDefaultRule,
-  parseRule,
-  restrictionField,
-  rulesOfDatasets,
-  settingToKeep
-} from '../../people/audience-rules.ts'
+import { parseRule, restrictionField, ruleOfKept, rulesOfDatasets, settingToKeep } from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
@@ -44,10 +39,10 @@ export function reportAddedRules(
   jobs: readonly JobId[] = Object.keys(interpreter.state.requester.jobs)
 ): void {
   for (const job of jobs) {
-    const { datasets = [], allowsAnyone = false, keepsDefault = false } = files.get(job) ?? {}
+    const { datasets = [], allowsAnyone = false, isForMembers = false } = files.get(job) ?? {}
     const { spec, state } = interpreter.state.requester.jobs[job] ?? {}
     const needsDefault = state !== JobState.ended && spec?.only === undefined && !allowsAnyone
-    const added = keepsDefault ? keptDefaultRule(people.contacts) : people.ruleForOldJobs
+    const added = isForMembers ? ruleOfKept(KEPT_MEMBERS, people.contacts) : people.ruleForOldJobs
     const rules = [...rulesOfDatasets(datasets), ...(needsDefault && added !== undefined ? [added] : [])]
     if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
   }

@@ -10,7 +10,7 @@ import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
-import { KEPT_DEFAULT } from '../../../core/text/only.ts'
+import { KEPT_MEMBERS } from '../../../core/text/only.ts'
 import type { Finding } from '../../../files/archive/secret-search.ts'
 import type { JobOrigin } from '../../../files/data/dataset-use.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
@@ -201,8 +201,8 @@ async function packAndStore(
       ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
-    const keepsDefault =
-      submission.only === undefined && (origin.setting ?? settingToKeep(options.people)) === KEPT_DEFAULT
+    const isForMembers =
+      submission.only === undefined && (origin.setting ?? settingToKeep(options.people)) === KEPT_MEMBERS
     const hasChosenProviders = submission.only !== undefined || options.people.only !== ''
     const record = {
       job,
@@ -214,8 +214,8 @@ async function packAndStore(
       origin,
       ...extraFields,
       ...marks,
-      ...(only.length === 0 && hasChosenProviders && !keepsDefault ? { allowsAnyone: true as const } : {}),
-      ...(keepsDefault ? { keepsDefault: true as const } : {}),
+      ...(only.length === 0 && hasChosenProviders && !isForMembers ? { allowsAnyone: true as const } : {}),
+      ...(isForMembers ? { isForMembers: true as const } : {}),
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
       ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
