@@ -43,7 +43,7 @@ const MAX_TOKENS = 10_000
 
 const CALL_VARIABLE = 'SWARM_CALL'
 /** A pickle's short string begins with an opcode and its length, which can look like a letter. */
-const BETWEEN_STRINGS = /\x8c[^]|[^ -~\x8c]+/g
+const BETWEEN_STRINGS = /(?:\x8c[^]|[^\n -~\x8c]+){1,4}/g
 
 const tableOf = (pattern: RegExp): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))))
@@ -121,7 +121,8 @@ export function secretsOfCall(env: Readonly<Record<string, string>> = {}, dir = 
   const call = env[CALL_VARIABLE]
   if (call === undefined) return []
   const pickle = inflateSync(Buffer.from(call, 'base64')).toString('latin1')
-  const secrets = secretsIn(Buffer.from(pickle.replaceAll(BETWEEN_STRINGS, '\n')))
+  // Some keys are recognized by their names, which precede them in a dict.
+  const secrets = secretsIn(Buffer.from(pickle.replaceAll(BETWEEN_STRINGS, ' = ')))
   return secrets === undefined ? [] : [{ ...secrets, file: join(dir, 'pickled-call') }]
 }
 

@@ -2,12 +2,13 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { deflateSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { writeProjectKey } from '../../core/config/project-key.ts'
 import { CODE_FOLDER } from '../../core/installation.ts'
 import type { TokenFormat } from '../../core/text/token-formats.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
-import { SecretSearch, secretsIn } from '../../files/archive/secret-search.ts'
+import { SecretSearch, secretsIn, secretsOfCall } from '../../files/archive/secret-search.ts'
 import { scratch } from '../../files/data/_sets.ts'
 import { searchArchive, searchPaths } from '../../files/secrets/find.ts'
 import { SecretError, unallowedSecrets } from '../../files/secrets/judge.ts'
@@ -222,4 +223,9 @@ test("Swarm's own programs and examples have no finding", async (t) => {
 
 test('a W&B key is found below `wandb:` in YAML', (t) => {
   t.deepEqual(secretsIn(Buffer.from(`wandb:\n  api_key: ${HEX}\n`))?.formats, ['wandbLogin'])
+})
+
+test('a key in a pickled dict is found by its name', (t) => {
+  const pickle = Buffer.from(`}\x94\x8c\x0dWANDB_API_KEY\x94\x8c(${HEX}\x94s.`, 'latin1')
+  t.like(secretsOfCall({ SWARM_CALL: deflateSync(pickle).toString('base64') }), [{ formats: ['wandbLogin'] }])
 })
