@@ -20,6 +20,7 @@ const FORWARDED_VARS = [
   'SUDO_UID',
   'SUDO_HOME',
   'HF_ENDPOINT',
+  'TZ',
   ...PYTHON_ENV_VARS,
   ...PACKAGE_INDEX_VARS
 ]
@@ -47,13 +48,13 @@ export function callerEnv(): NodeJS.ProcessEnv {
 }
 
 /**
- * The node's environment, with the caller's Python variables in place of its own. The virtualenv that was active when
- * the node started is not the caller's.
+ * The node's environment, with the caller's Python variables and TZ in place of its own. The virtualenv that was active
+ * when the node started is not the caller's.
  */
 export function withCallerPython(nodeEnv = process.env): NodeJS.ProcessEnv {
   const nodeVariables = Object.entries(nodeEnv).filter(([name]) => !PYTHON_ENV_VARS.includes(name))
   const callerVariables = [...(callerStorage.getStore() ?? [])].filter(([name]) =>
-    [...PYTHON_ENV_VARS, ...PACKAGE_INDEX_VARS].includes(name)
+    [...PYTHON_ENV_VARS, ...PACKAGE_INDEX_VARS, 'TZ'].includes(name)
   )
   return Object.fromEntries([...nodeVariables, ...callerVariables])
 }

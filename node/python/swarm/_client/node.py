@@ -184,8 +184,8 @@ def _send(
     asked = {name: str(value).lower() if isinstance(value, bool) else value for name, value in query.items()}
     headers = {} if data is None else {"content-type": "application/json"}
     headers.update(place.token_headers())
-    # With these, the node finds this user's global ignore rules of git, model hub and package indexes.
-    names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID", "HF_ENDPOINT")
+    # With these, the node finds this user's global ignore rules of git, model hub, package indexes and time zone.
+    names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID", "HF_ENDPOINT", "TZ")
     of_indexes = r"(PIP|UV)_((EXTRA_)?INDEX_URL|FIND_LINKS|CONFIG_FILE)|UV_(DEFAULT_)?INDEX"
     variables = {key: value for key, value in os.environ.items() if key in names or re.fullmatch(of_indexes, key)}
     # The local environment is that of this Python, whether or not a shell has activated it.

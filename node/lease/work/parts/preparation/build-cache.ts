@@ -23,7 +23,7 @@ const MAX_SIZE_DIGITS = 20
  * Variables left out of the cache key. Builds run without PYTHONPATH, and the project's version can change with each
  * commit.
  */
-const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project, PROJECT_VARIABLE]
+const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', 'TZ', Reserved.project, PROJECT_VARIABLE]
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
 const JOB_FILE_PATH = /\/(work|data|sent)\b/
 /** `prune --ci` keeps the wheels that uv built, and drops their sources and build requirements. */
