@@ -30,6 +30,16 @@ server = socket.socket(socket.AF_UNIX)
 server.bind("socket")
 server.listen()
 time.sleep(600)`,
+  'managed.py': `import multiprocessing, time
+manager = multiprocessing.Manager()
+time.sleep(12)
+open("result", "w").write("done")`,
+  // Listens, and waits for a reply from elsewhere.
+  'driver.py': `import socket, time
+server = socket.create_server(("127.0.0.1", 0))
+connection = socket.create_connection(server.getsockname())
+time.sleep(12)
+open("result", "w").write("done")`,
   'saver.py': `import signal, time
 def save(*_):
     open("result", "w").write("saved")
@@ -37,7 +47,7 @@ def save(*_):
 signal.signal(signal.SIGTERM, save)
 open("started", "w").write("x")
 time.sleep(600)`,
-  'nvidia-smi': '#!/bin/sh\nfor i in $(seq 30000); do :; done'
+  'nvidia-smi': '#!/bin/sh\ni=0; while [ $i -lt 100000 ]; do i=$((i + 1)); done'
 }
 
 function start(t: ExecutionContext, script: string) {
@@ -74,6 +84,10 @@ const FINISHING = {
   'without its variables': 'env -i "$(python3 -c "import sys; print(sys.executable)")" late.py &',
   'started by a subshell after a pause': '(sleep 8; setsid python3 late.py &) &',
   'that needs a server': 'python3 server.py & python3 client.py &',
+  'whose helper listens': 'python3 managed.py &',
+  'that listens, but is a client too': 'python3 driver.py &',
+  'beside a loop around a monitor': 'while echo "$(./nvidia-smi)"; do sleep 1; done & python3 late.py &',
+  'beside a wrapped monitor': 'timeout 1h tail -f log > /dev/null & python3 late.py &',
   'beside a monitor': 'tail -f log > /dev/null & python3 late.py &',
   'beside a server that logs through a pipe': 'python3 server.py | cat | tee server.log & python3 late.py &'
 }
@@ -86,13 +100,12 @@ for (const [title, script] of Object.entries(FINISHING))
     t.deepEqual(sessionOf(driver.pid), [])
   })
 
-for (const script of ['(sleep 600; echo late) &', 'while ./nvidia-smi; do sleep 0.5; done &'])
-  test(`it is stopped and reported after: ${script}`, async (t) => {
-    const { driver, read } = start(t, script)
-    t.like(await driver.exited, { code: 0, hasUnfinishedBackground: true })
-    t.regex(read('log'), /stopped background processes .*: bash/)
-    t.deepEqual(sessionOf(driver.pid), [])
-  })
+test('another idle process is stopped and reported', async (t) => {
+  const { driver, read } = start(t, '(sleep 600; echo late) &')
+  t.like(await driver.exited, { code: 0, hasUnfinishedBackground: true })
+  t.regex(read('log'), /stopping background processes .*: bash, sleep/)
+  t.deepEqual(sessionOf(driver.pid), [])
+})
 
 test('a program that fails ends at once', async (t) => {
   const { driver } = start(t, 'sleep 600 & exit 3')

@@ -13,6 +13,7 @@ from typing import NamedTuple
 SHELLS = {"sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"}
 STDIN, STDOUT, STDERR = 0, 1, 2
 MAX_READ_BYTES = 1 << 20
+TCP_ESTABLISHED = b"01"
 TCP_LISTEN = b"0A"
 UNIX_ACCEPTS = b"00010000"
 
@@ -31,9 +32,8 @@ class Process:
     name: str = field(compare=False)
     parent: int = field(compare=False)
     session: int = field(compare=False)
-    # Its CPU time when it was read, and that of its children that had exited.
-    own_ticks: int = field(compare=False)
-    child_ticks: int = field(compare=False)
+    # Its CPU time when it was read, with that of its children that had exited.
+    cpu_ticks: int = field(compare=False)
 
     def send(self, number: int) -> None:
         with suppress(ProcessLookupError, PermissionError):
@@ -56,6 +56,10 @@ class Process:
         """Its name, or that of the module which it runs with `python -m`."""
         words = _read(self.pid, "cmdline").decode(errors="replace").split("\0")
         return words[2].partition(".")[0] if self.name.startswith("python") and words[1:2] == ["-m"] else self.name
+
+    def io_bytes(self) -> int:
+        """What it has read and written, with its children that have exited."""
+        return sum(map(int, re.findall(rb"[rw]char: (\d+)", _read(self.pid, "io"))))
 
     def has_variable(self, assignment: str) -> bool:
         return assignment.encode() in _read(self.pid, "environ").split(b"\0")
@@ -95,15 +99,8 @@ def read_process(pid: int) -> Process | None:
     if not fields or fields[0] in (b"Z", b"X"):
         return None
     name = head.partition(b"(")[2].decode(errors="replace")
-    return Process(
-        pid,
-        int(fields[19]),
-        name,
-        parent=int(fields[1]),
-        session=int(fields[3]),
-        own_ticks=int(fields[11]) + int(fields[12]),
-        child_ticks=int(fields[13]) + int(fields[14]),
-    )
+    cpu_ticks = sum(map(int, fields[11:15]))
+    return Process(pid, int(fields[19]), name, parent=int(fields[1]), session=int(fields[3]), cpu_ticks=cpu_ticks)
 
 
 def all_processes() -> list[Process]:
@@ -111,14 +108,23 @@ def all_processes() -> list[Process]:
     return [process for process in found if process is not None]
 
 
-def listening_sockets() -> set[int]:
-    """The inodes of TCP and Unix sockets that accept connections."""
+class Sockets(NamedTuple):
+    # The inodes of TCP and Unix sockets that accept connections.
+    listening: set[int]
+    # The local and the remote port of each established TCP connection, by inode.
+    connected: dict[int, tuple[bytes, bytes]]
 
-    def rows(table: str) -> list[list[bytes]]:
-        return [line.split() for line in _read(os.getpid(), f"net/{table}").splitlines()[1:]]
 
-    tcp = {int(row[9]) for row in rows("tcp") + rows("tcp6") if row[3:4] == [TCP_LISTEN] and len(row) > 9}
-    return tcp | {int(row[6]) for row in rows("unix") if row[3:4] == [UNIX_ACCEPTS] and len(row) > 6}
+def read_sockets() -> Sockets:
+    def rows(table: str, columns: int) -> list[list[bytes]]:
+        lines = _read(os.getpid(), f"net/{table}").splitlines()[1:]
+        return [row for row in map(bytes.split, lines) if len(row) >= columns]
+
+    tcp = rows("tcp", 10) + rows("tcp6", 10)
+    listening = {int(row[9]) for row in tcp if row[3] == TCP_LISTEN}
+    listening |= {int(row[6]) for row in rows("unix", 7) if row[3] == UNIX_ACCEPTS}
+    connected = {int(row[9]): (row[1][-4:], row[2][-4:]) for row in tcp if row[3] == TCP_ESTABLISHED}
+    return Sockets(listening, connected)
 
 
 def with_descendants(roots: list[Process], among: list[Process]) -> list[Process]:

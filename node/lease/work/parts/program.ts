@@ -17,6 +17,7 @@ import { LiveLog } from '../../../files/logs/live-log.ts'
 import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
+import { isMapWorker } from '../../image/map-worker.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
 import { withProjectPaths } from '../../sandbox/start-dir.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
@@ -280,10 +281,11 @@ export class LeaseProgram {
     const marksStderr = decodeFields(surroundings.env).marksStderr
     // Marks in the log switch between stdout and stderr. An earlier attempt's log may end in stderr, so switch back.
     if (marksStderr) await appendFile(logFile, STDOUT_MARK)
+    // Slurm ends a job with its script, and a map's worker looks after the processes of each piece.
+    const endsWithCommand = info()?.features?.includes(Feature.slurm) === true || isMapWorker(command)
     return await ray.startDriver({
       held,
-      // Slurm ends a job with its script.
-      backgroundMark: info()?.features?.includes(Feature.slurm) === true ? undefined : randomUUID(),
+      backgroundMark: endsWithCommand ? undefined : randomUUID(),
       waitsForRay: this.#options.isAheadOfRay(),
       argv: withProjectPaths(this.#options.mpi?.command(command) ?? command, surroundings.env),
       logFile,
