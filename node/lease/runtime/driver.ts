@@ -278,13 +278,13 @@ export function followDriver(
   const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile)
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
-    // Child processes may still be saving and printing.
     const isWaitedFor = exit.code === 0 && shutdown === undefined && backgroundMark !== undefined
     const stop = { requested: stopRequested.promise, deadline: deadline.promise }
     const background =
       isWaitedFor && startShutdownHelper !== undefined
         ? await awaitBackground(first, `${MARK_VARIABLE}=${backgroundMark}`, startShutdownHelper, stop)
         : undefined
+    // Child processes may still be saving and printing.
     const hasHandledStop = (await shutdown) || background?.hasHandledStop
     await endCopy?.()
     stopTrimming()
@@ -309,7 +309,7 @@ export function followDriver(
     begin: () => void running.stdin.end('\n'),
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
-      stopRequested.resolve()
+      if (!isSignaled) stopRequested.resolve()
       // Slurm signals every process, so a wrapper script can exit before this call while its child is still saving.
       const maySave =
         graceMs > SHORT_GRACE_MS && (isSignaled || firstExit === undefined || firstExit.signal === 'SIGTERM')
