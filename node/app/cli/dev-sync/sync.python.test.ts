@@ -89,12 +89,14 @@ test('every kind of edit arrives', async (t) => {
 test('ignored files, credentials and temporary files stay here', async (t) => {
   const upload = 'echo "*.local" > .gitignore; echo template > keys.local; git init -q; git add -f keys.local'
   const { edit, there, notices } = await setUp(t, upload)
-  for (const name of ['.env', 'variables', 'x.local', 'keys.local', '.a.swp', 'a~', '#a#']) {
+  for (const name of ['.env', 'variables', 'x.local', '.a.swp', 'a~', '#a#']) {
     await edit(`echo secret > '${name}'`)
     t.is(await there('grep -rl secret . || true'), '', name)
   }
+  await edit('echo edited > keys.local')
+  t.is(await there('cat keys.local'), 'edited', 'git tracks it')
+  await edit(`printf '!x.local\\nkeys.local\\n' > .swarmignore`)
   t.deepEqual(notices, ['now ignored, and so removed from the session: keys.local'])
-  await edit('echo "!x.local" > .swarmignore')
   t.is(await there('cat x.local'), 'secret')
 })
 
