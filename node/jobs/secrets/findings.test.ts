@@ -95,6 +95,7 @@ test('examples, placeholders and data are no finding', (t) => {
     'AKIAIOSFODNN7EXAMPLE',
     'ghp_16C7e42F292c6912E7710c838347Ae178B4a',
     `hf_${'x'.repeat(34)}`,
+    `hf_94wBhPGp6Krr${word(22)}`,
     jwt({ sub: '1234567890', name: 'John Doe' }),
     jwt({ exp: 1_600_000_000 }),
     'AKIAGLLVAKIAGLLVAKIA',
