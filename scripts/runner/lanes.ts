@@ -57,7 +57,7 @@ export function planConcurrentRuns(suite: SuiteName, files: string[], root: stri
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
   return [
-    [...split(starting, CORES), ...oneWorkerPerFile(alone)],
+    [...split(starting, LANES_PER_QUEUE), ...oneWorkerPerFile(alone)],
     [...split(waiting, LANES_PER_QUEUE), ...split(calculating, CORES)]
   ].map((groups) => groups.map((group) => ({ suite, files: group, flags: [] })))
 }
