@@ -41,7 +41,6 @@ const GATE: readonly string[] = [
   'node/machine/privileged/monitor',
   'node/machine/privileged/sandbox',
   // Stable interfaces.
-  ...systemFiles('testnet/local', 'released'),
   ...systemFiles('node/app/cli', 'commands', 'usage'),
   ...systemFiles('node/app', 'client/parity', 'mcp/mcp'),
   // Others that take seconds.
@@ -92,7 +91,7 @@ export const PARTS = {
       'shared',
       'streams'
     ),
-    ...systemFiles('testnet/local', 'testnet', 'watchdog', 'weather')
+    ...systemFiles('testnet/local', 'released', 'testnet', 'watchdog', 'weather')
   ],
   /** Sandboxes with and without root, images and leases. */
   sandboxes: [
