@@ -51,6 +51,7 @@ export type KeepReason =
   | 'changed'
   | 'conflict'
   | 'database'
+  | 'open'
   | 'through-link'
   | 'other-type'
   | 'other-owner'
@@ -60,7 +61,7 @@ export type KeepReason =
 
 export interface Decision extends Returned {
   /** `same`: this machine has it already. `keep`: what is here stays, and the file stays in the result. */
-  action: 'add' | 'replace' | 'same' | 'keep'
+  action: 'add' | 'replace' | 'delete' | 'same' | 'keep'
   reason?: KeepReason
   /** With the reason `failed`: the system's error. */
   error?: string
@@ -101,7 +102,7 @@ export function planApply(facts: Facts): Decision[] {
 }
 
 export function isWrite({ action }: Pick<Decision, 'action'>): boolean {
-  return action === 'add' || action === 'replace'
+  return action === 'add' || action === 'replace' || action === 'delete'
 }
 
 /**

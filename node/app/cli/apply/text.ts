@@ -22,6 +22,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   'search-path': 'it is in a directory on PATH',
   changed: 'it has changed here since the submission',
   database: 'it would not match the other files of its SQLite database',
+  open: 'a program here has its SQLite database open',
   conflict: 'the providers returned different versions',
   'through-link': 'it would be written through a link',
   'other-type': 'one side has a directory where the other has a file',
