@@ -11,7 +11,7 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { internalError } from '../command/errors.ts'
-import { statOf } from './disk.ts'
+import { statOf } from '../../files/tree/disk.ts'
 import { recordsFolder } from './record.ts'
 
 /** Replaced files can be checkpoints of many gigabytes. */

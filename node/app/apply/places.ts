@@ -1,7 +1,7 @@
 /** Maps the names in a member's result to the paths at which the local run would have written them. */
 import { join } from 'node:path'
 import { NOTES } from '../../files/transfer/result-notes.ts'
-import { namesIn, statOf } from './disk.ts'
+import { namesIn, statOf } from '../../files/tree/disk.ts'
 import type { JobRecord } from './record.ts'
 
 /** The packer puts this before a name of the program's that Swarm uses itself. */

@@ -2,7 +2,7 @@
 import { basename, dirname, relative, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf } from './databases.ts'
-import { type EntryType, isExecutable, parentsOf, targetIn } from './disk.ts'
+import { type EntryType, isExecutable, parentsOf, targetIn } from '../../files/tree/disk.ts'
 import { fold, type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
 /** A file, a link or an empty directory of a member's result. */

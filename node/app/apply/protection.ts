@@ -4,7 +4,7 @@ import { MARKER_FILE } from '../../core/state/node-files.ts'
 import { VENV_MARKER_FILE } from '../../files/archive/ignore-rules.ts'
 import { RESULTS_FOLDER } from '../../files/ignored-results.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { parentsOf } from './disk.ts'
+import { parentsOf } from '../../files/tree/disk.ts'
 
 export type ProtectedReason = 'git' | 'virtualenv' | 'swarm' | 'home-hidden' | 'home-library' | 'search-path'
 

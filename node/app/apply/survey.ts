@@ -11,7 +11,17 @@ import { selectEntries } from '../../files/archive/select.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
-import { linkVersion, namesIn, parentsOf, stampOf, startsWith, statOf, targetOf, typeOf, versionOf } from './disk.ts'
+import {
+  linkVersion,
+  namesIn,
+  parentsOf,
+  stampOf,
+  startsWith,
+  statOf,
+  targetOf,
+  typeOf,
+  versionOf
+} from '../../files/tree/disk.ts'
 import { Journal } from './journal.ts'
 import { localPathOf, type Places, placesOf } from './places.ts'
 import type { Doubt, Facts, Local, Returned } from './plan.ts'

@@ -8,7 +8,7 @@ import { type IncludingJob, includedOf } from '../../files/archive/include/inclu
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { namesIn, statOf, versionOf } from './disk.ts'
+import { namesIn, statOf, versionOf } from '../../files/tree/disk.ts'
 import { placesOf } from './places.ts'
 import { applyCommand, type JobRecord, recentRecords } from './record.ts'
 

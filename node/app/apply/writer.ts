@@ -8,7 +8,16 @@ import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { syncAll } from '../../core/disk/sync.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
-import { hasLinkAbove, isExecutable, parentsOf, readChunks, stampOf, statOf, targetIn, versionOf } from './disk.ts'
+import {
+  hasLinkAbove,
+  isExecutable,
+  parentsOf,
+  readChunks,
+  stampOf,
+  statOf,
+  targetIn,
+  versionOf
+} from '../../files/tree/disk.ts'
 import type { Change, Journal } from './journal.ts'
 import { type Decision, isWrite, type KeepReason } from './plan.ts'
 

@@ -4,7 +4,7 @@ import fs, { type Stats } from 'node:fs'
 import { dirname } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { withParents } from '../../core/disk/folder.ts'
-import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
+import { bytesOf, nameOf } from '../archive/byte-names.ts'
 
 const CHUNK_BYTES = 1 << 20
 const LINK_PREFIX = 'link:'
