@@ -152,6 +152,7 @@ export const JobSchema = z.object({
   apt: z.string().optional().describe('its Debian packages, with their versions'),
   preparing: z.string().optional().describe('what a provider is preparing, such as a model, until the program runs'),
   commit: z.string().optional().describe('with `--repository`: the git commit, from which the files may differ'),
+  strict: z.boolean().optional().describe('whether it stops or fails on a known difference from the local run'),
   inPlace: z.boolean().optional().describe('whether it runs at the local paths of its project and home directory'),
   typedCommand: z
     .array(z.string())

@@ -32,7 +32,7 @@ export const Feature = {
   slurm: 'slurm',
   /** A model is divided by layers across the members. */
   split: 'split',
-  /** The job fails if its installed packages differ from its project's. */
+  /** The job fails on every known difference from the local run. */
   strict: 'strict'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
@@ -81,6 +81,10 @@ export function needsSplit({ features }: Pick<Requirements, 'features'>): boolea
 /** Whether the job's cluster uses the Ray version from the job's own packages or image, instead of the provider's. */
 export function needsOtherRay({ features }: { features?: readonly string[] | undefined }): boolean {
   return features?.includes(Feature.otherRay) === true
+}
+
+export function isStrict({ features }: { features?: readonly string[] | undefined }): boolean {
+  return features?.includes(Feature.strict) === true
 }
 
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {

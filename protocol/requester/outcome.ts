@@ -1,4 +1,5 @@
 /** Outcomes, and what their causes mean for a job. */
+import { Feature } from '../fit/features.ts'
 import type { JobSpec } from '../job-spec.ts'
 import { EndCause, type Outcome, ReasonCode } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
@@ -34,8 +35,12 @@ export function isFinalFault({ cause, diagnosis }: Pick<Outcome, 'cause' | 'diag
   // An index or its mirror may lack the user's build of torch.
   if (diagnosis?.isTorchBuild === true && alternatives.some(({ concessions }) => concessions.pypiTorch)) return false
   if (cause === EndCause.environmentFailed && hasOptionalPackages(spec)) return false
+  // Nearly every job is strict, so that feature counts only if the provider has found differences.
+  const hasFeatureAtFault = (needs.features ?? []).some(
+    (feature) => feature !== Feature.strict || diagnosis?.differences !== undefined
+  )
   if (cause === EndCause.environmentFailed)
-    return requirements !== undefined || image !== undefined || (needs.features ?? []).length > 0
+    return requirements !== undefined || image !== undefined || hasFeatureAtFault
   return cause === EndCause.dataFailed && data.length > 0
 }
 

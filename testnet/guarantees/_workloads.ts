@@ -10,7 +10,7 @@ export interface Work {
   /** A variable that it takes from the shell. */
   variable?: string
   /** As in a job file. */
-  fields: Record<string, string | number | true>
+  fields: Record<string, string | number | boolean>
 }
 
 export interface Workload {
@@ -93,7 +93,8 @@ export const WITHOUT_JOBS: Record<string, string> = {
 
 function flagsOf({ name, variable, fields }: Work): string[] {
   return Object.entries<Work['fields'][string]>({ name, ...(variable && { env: variable }), ...fields }).map(
-    ([field, value]) => `--${field.replace(/[A-Z]/g, '-$&').toLowerCase()}${value === true ? '' : `=${value}`}`
+    ([field, value]) =>
+      `--${value === false ? 'no-' : ''}${field.replace(/[A-Z]/g, '-$&').toLowerCase()}${typeof value === 'boolean' ? '' : `=${value}`}`
   )
 }
 

@@ -95,7 +95,7 @@ async function start(row: Row): Promise<void> {
   mkdirSync(folder, { recursive: true })
   const program = { 'main.py': 'import tiny_dep\nprint("the program runs")\n', piece: '' }
   for (const [name, text] of Object.entries({ ...program, ...files })) writeFileSync(join(folder, name), text)
-  const strict = row.isStrict && { strict: true as const }
+  const strict = !row.isStrict && { strict: false }
   await network.start(row, { name: row.name, command: 'python main.py', fields: { ray: 'none', ...fields, ...strict } })
 }
 

@@ -60,7 +60,7 @@ export interface JobFields {
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
-  /** fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences) */
+  /** stop or fail on every known difference from the local run (default: the strict setting, which is on) */
   strict?: boolean | undefined
   /** bash script that runs once on each provider before the program, like 'make' */
   setup?: string | Array<string> | undefined
@@ -707,6 +707,8 @@ export interface JobState {
   preparing?: string | undefined
   /** with `--repository`: the git commit, from which the files may differ */
   commit?: string | undefined
+  /** whether it stops or fails on a known difference from the local run */
+  strict?: boolean | undefined
   /** whether it runs at the local paths of its project and home directory */
   inPlace?: boolean | undefined
   /** the command as typed, such as `uv run train.py`, if providers run a different one */

@@ -42,7 +42,7 @@ export class LocalRules {
     this.#invocation = invocation
   }
 
-  /** Whether a job is refused if its packages would differ from those of its project. */
+  /** The `strict` setting of this machine. */
   get strict(): boolean {
     return this.#nodeLocation.config.strict
   }

@@ -209,7 +209,7 @@ export class HostProxy {
       if (only !== undefined) job.only = only
     }
     await rules.checkHost(body)
-    if (rules.strict) for (const job of jobs) job.strict ??= true
+    if (!rules.strict) for (const job of jobs) job.strict ??= false
     // `upload.add` rewrites the paths.
     const roots = partsOf(body).map(({ job, folder }) => ({ job, root: uploadRoot(folder.dir, job) }))
     const upload = new Upload(link.root, signal)

@@ -39,7 +39,6 @@ test.serial("PyPI's build of torch replaces the user's only if no provider can t
   const { addProvider, run } = await open(t)
   await addProvider('rtx-5090', '12.0', '580.1')
   t.deepEqual(await run(job), ['succeeded', 'rtx-5090', ["PyPI's build of torch instead of yours"]])
-  t.deepEqual(await run({ ...job, strict: true }), ['no-provider', undefined, undefined])
   await addProvider('rtx-4090', '8.9', '580.1')
   t.deepEqual(await run(job), ['succeeded', 'rtx-4090', undefined])
 })

@@ -153,6 +153,8 @@ export interface JobRecord {
   unpacked: UnpackedOutput[]
   /** What has become of the files of lost providers. */
   dropped?: Array<Pick<UnpackedOutput, 'peer' | 'name' | 'reason'>>
+  /** Set unless the job's field or the setting turned `strict` off. */
+  strict?: true
   /** Set if lost files do not make the result incomplete. */
   acceptsLoss?: true
   /** Set for `--in-place`. */

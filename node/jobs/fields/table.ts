@@ -194,7 +194,7 @@ export const PROGRAM_FIELDS = {
   ),
   strict: field(
     booleanFlag,
-    'fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences)',
+    'stop or fail on every known difference from the local run (default: the strict setting, which is on)',
     { topic: 'packages', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
   ),
   setup: field(kinds.script, "bash script that runs once on each provider before the program, like 'make'", {

@@ -78,6 +78,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       commit: record?.commit,
       inPlace: record?.inPlace,
+      strict: record?.strict,
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record)
     }),

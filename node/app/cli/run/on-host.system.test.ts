@@ -148,7 +148,7 @@ withSshd("a job gets the laptop's local environment, with its editable installs 
   const { stderr } = await run(1, 'run', ...SMALL, '--', 'python', 'main.py')
   t.regex(stderr, /the program needs kit, and it was not installed from a package index/)
   t.regex(stderr, /→ if the program runs in \.venv, add `--requirements local`/)
-  await run(0, 'run', ...SMALL, '--strict', '--requirements', 'local', '--', 'python', 'main.py')
+  await run(0, 'run', ...SMALL, '--requirements', 'local', '--', 'python', 'main.py')
   t.deepEqual(read('swarm-results/*/lab/seen'), ['4.9.0'])
   write(workDir, { 'requirements.txt': 'humanize>=4.10' })
   env['SWARM_STRICT'] = 'true'

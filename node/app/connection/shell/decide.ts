@@ -122,12 +122,10 @@ async function itemsOf(
   for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
   const earlier = destination.inherited ?? {}
   const inherited = allowed.filter((answer) => earlier.only !== ANYONE && isSentBy(earlier, answer, project))
-  const isStrict = project.fields.strict ?? destination.node.config.strict
-  const offered = missing.filter(({ kind }) => kind !== 'environment' || !isStrict)
-  if (offered.length === 0 && inherited.length === 0) return []
+  if (missing.length === 0 && inherited.length === 0) return []
   // Nothing can be sent, and a request that serves only the hint could fail the run.
   if (!destination.isAsking && allowed.length === 0)
-    return offered.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
+    return missing.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
   const rule = project.fields.only ?? destination.only
   const hasProjectKey = destination.node.config.projectKey !== undefined
   const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule, hasProjectKey)
@@ -139,7 +137,7 @@ async function itemsOf(
     .filter((group) => group.every((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true))
     .flatMap((group) => group.slice(-1))
     .map((answer) => ({ ...answer, label: subjectText(answer), fields: {}, isInherited: true as const }))
-  return [...exceeded, ...offered].map((item) => ({ ...item, ...recipients, project: project.root }))
+  return [...exceeded, ...missing].map((item) => ({ ...item, ...recipients, project: project.root }))
 }
 
 function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: ShellProject): boolean {

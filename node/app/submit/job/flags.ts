@@ -56,7 +56,9 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const option = new Option(flags, kind.repeat === 'adds' ? `${meaning}; can be repeated` : meaning)
     if (kind.repeat === 'adds') option.argParser(addingParser(flagLabel(name), kind))
     if (kind.repeat === 'only stricter') option.argParser(rejectRepeatedList(flagLabel(name), kind.isAsStrict))
-    command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
+    const negation = name === 'strict' ? [new Option('--no-strict', 'only report differences from the local run')] : []
+    for (const each of [option, ...negation])
+      command.addOption(topic === undefined ? each : each.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
 }
@@ -80,8 +82,6 @@ export function addRunFlags<C extends Command>(run: C): C {
   return addFlags(run, fields)
     .optionsGroup(FIELD_HEADINGS.multiNode)
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
-    .optionsGroup(FIELD_HEADINGS.packages)
-    .option('--no-strict', 'only report differences from the project, even if the job file or the setting says strict')
     .optionsGroup(FIELD_HEADINGS.results)
     .option('--no-in-place', 'do not run in place, even if the setting or the earlier job says so')
     .optionsGroup(FIELD_HEADINGS.common)

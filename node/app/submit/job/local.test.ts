@@ -381,7 +381,7 @@ test('the environment is offered if the job would get something else, and the su
 
 test('flags and runners that choose the packages get no offer', async (t) => {
   const { offer } = desk(t, [OWN_KIT], { 'p/main.py': 'import kit' })
-  for (const fields of [LOCAL, { strict: true }, { ignoreLocal: true }, { image: 'a' }, { python: '3.13' }])
+  for (const fields of [LOCAL, { ignoreLocal: true }, { image: 'a' }, { python: '3.13' }])
     t.is(await offer(undefined, fields), undefined)
   for (const command of [['uv', 'run', 'main.py'], ['cd . && poetry run python main.py'], ['nvidia-smi']])
     t.is(await offer(command), undefined)

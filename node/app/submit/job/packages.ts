@@ -337,7 +337,7 @@ export function packageLines(project: FoundProject, isBrief = false): string[] {
 /** The message for a job that continues with relaxed requirements, because its project's could not be met. */
 export function relaxedText({ why, packages, conda, pypiTorch, driverBelow }: Record<string, unknown>): string {
   if (pypiTorch === true)
-    return `no available provider can take your build of torch, so PyPI's is tried (--strict prevents that): ${plain(String(why))}`
+    return `no available provider can take your build of torch, so PyPI's is tried: ${plain(String(why))}`
   if (typeof driverBelow === 'string')
     return `no provider with driver ${driverBelow} is available, so older drivers are tried, on which vLLM may fail: ${plain(String(why))}`
   if (conda === false)

@@ -14,8 +14,8 @@ import type { Missing, ShellProject } from './missing.ts'
 
 export async function missingEnvironment(project: ShellProject): Promise<Missing[]> {
   const { dir, fields } = project
-  const { requirements, image, extra, group, strict, ignoreLocal, gpus = 0 } = fields
-  if ([requirements, image, extra, group, strict, ignoreLocal].flat().some(Boolean)) return []
+  const { requirements, image, extra, group, ignoreLocal, gpus = 0 } = fields
+  if ([requirements, image, extra, group, ignoreLocal].flat().some(Boolean)) return []
   const { env, hasRunner } = new LaunchScripts(dir, project.command.concat(fields.setup ?? []), project.env)
   const environment = findEnvironment(dir, env)
   if (hasRunner || environment === undefined || isTooOld(environment)) return []

@@ -35,8 +35,8 @@ export const jobs = {
   }),
   strict: setting<boolean>({
     kind: kinds.boolean,
-    default: false,
-    description: "Fail this node's jobs if their packages or Python differ from what their project declares"
+    default: true,
+    description: "Stop or fail this node's jobs on every known difference from the local run"
   }),
   inPlace: setting<string[]>({
     kind: kinds.projects,

@@ -108,14 +108,14 @@ export async function packCandidates(
   return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }
 
-/** The candidates with PyPI's build of torch instead of the user's. A strict job has none. */
+/** The candidates with PyPI's build of torch instead of the user's. */
 export async function packPypiCandidates(
-  { local, packages, strict, ...submission }: JobSubmission,
+  { local, packages, ...submission }: JobSubmission,
   dir: string,
   secret?: Uint8Array
 ): Promise<PackedParts['pypiCandidates']> {
   const text = local?.withPypiTorch
-  if (text === undefined || packages === undefined || strict === true) return undefined
+  if (text === undefined || packages === undefined) return undefined
   return await packCandidates(
     { ...submission, packages: { ...packages, text } },
     await mkdtemp(join(dir, 'pypi-')),

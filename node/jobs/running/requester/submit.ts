@@ -216,6 +216,7 @@ async function packAndStore(
       ...marks,
       ...(only.length === 0 && hasChosenProviders && !isForMembers ? { allowsAnyone: true as const } : {}),
       ...(isForMembers ? { isForMembers: true as const } : {}),
+      ...(submission.strict === true ? { strict: true as const } : {}),
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
       ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),

@@ -8,6 +8,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { resolveStrict } from '../../fields/strict.ts'
 import type { JobSubmission, SubmittedJob } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
 import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '../../snapshot.ts'
@@ -45,7 +46,7 @@ export class Submitter {
     stopping.signal.throwIfAborted()
     // Reject an invalid provider restriction (`--only`) before any slow work.
     rulesOf(requested)
-    const strict = requested.strict ?? (this.#parts.config.strict || undefined)
+    const strict = resolveStrict(requested, this.#parts.config)
     const { submission, waitsFor, warnings } = await earlier.resolve(
       await withBuckets({ ...requested, strict }, this.#parts)
     )

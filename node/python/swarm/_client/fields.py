@@ -76,8 +76,7 @@ class Fields(TypedDict, total=False):
     extra: Union[Text, Sequence[Text]]
     # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
-    # fail before the program starts if the packages or Python differ from what the project declares (default: the
-    # strict setting, or else report the differences)
+    # stop or fail on every known difference from the local run (default: the strict setting, which is on)
     strict: bool
     # bash script that runs once on each provider before the program, like 'make'
     setup: Union[str, Sequence[str]]

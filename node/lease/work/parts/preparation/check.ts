@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { Feature, needsConda } from '../../../../../protocol/fit/features.ts'
+import { isStrict, needsConda } from '../../../../../protocol/fit/features.ts'
 import { tryParseJson } from '../../../../core/text/json.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { reply } from '../../../../files/job-api/route.ts'
@@ -109,7 +109,7 @@ export class LeaseCheck {
   }
 
   get #isStrict(): boolean {
-    return this.#options.info()?.features?.includes(Feature.strict) === true
+    return isStrict(this.#options.info() ?? {})
   }
 
   async #mayDiffer(): Promise<boolean> {
