@@ -64,8 +64,7 @@ const JOBS: Row[] = [
       env: { LEVEL: 'a=b' },
       note: 'a note',
       needs: { nodes: 1, maxNodes: 4 }
-    },
-    warnings: ['/tmp/ck is neither uploaded nor downloaded']
+    }
   },
   {
     job: { command, totalGpus: 6, gpus: '24GB..' },
@@ -129,7 +128,7 @@ async function recordingNode(t: ExecutionContext) {
 
 /**
  * Leaves out what differs by design: Python queues by default, an agent's budget limits the price and restarts, and the
- * HTTP API knows only the node's home, which no job of it gets.
+ * HTTP API knows only the node's home. `swarm run` fills in the default of `inPlace`, and the node does for the others.
  */
 function comparable({ recipe: _, output, source, needs, localPaths, ...job }: JobSubmission, via: string): unknown {
   const same = {
@@ -137,6 +136,7 @@ function comparable({ recipe: _, output, source, needs, localPaths, ...job }: Jo
     output: dirname(output),
     dir: 'dir' in source && source.dir,
     needs,
+    inPlace: job.inPlace ?? true,
     localPaths: { project: localPaths?.project },
     ...(via === 'python' && { waitMs: 0 }),
     ...(via === 'mcp' && { maxRestarts: undefined, needs: { ...needs, maxPriceMicroPerGpuHour: 0 } })
@@ -235,5 +235,4 @@ test.serial("every interface with maps passes on a map's check and cost limit", 
   )
   t.deepEqual(sent, [limits, limits, limits, limits, limits, limits], shown.join('\n'))
   t.deepEqual(units, [undefined, undefined, undefined, undefined, 'USD', 'USD'])
-  for (const text of shown) t.regex(text, /ck is neither uploaded nor downloaded/)
 })

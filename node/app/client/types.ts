@@ -115,6 +115,8 @@ export interface JobFields {
   hold?: string | undefined
   /** with --min-nodes: fail after this many consecutive restarts without progress (default: 10) */
   restarts?: number | undefined
+  /** run at the project's local path with your $HOME (default: the in-place setting, which is on) */
+  inPlace?: boolean | undefined
   /** with --min-nodes: count the result as complete even if files were lost with a provider */
   acceptLoss?: boolean | undefined
   /** with --min-nodes: automatically replace a provider that slows down the others (a straggler) */

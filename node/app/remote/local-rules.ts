@@ -47,6 +47,10 @@ export class LocalRules {
     return this.#nodeLocation.config.strict
   }
 
+  get inPlace(): boolean {
+    return this.#nodeLocation.config.inPlace
+  }
+
   /** The `only` setting, which restricts the providers that may run jobs. Empty if the user has not set it. */
   async only(): Promise<string> {
     const node = await this.#node()

@@ -210,6 +210,7 @@ export class HostProxy {
     }
     await rules.checkHost(body)
     if (!rules.strict) for (const job of jobs) job.strict ??= false
+    if (!rules.inPlace) for (const job of jobs) job.inPlace ??= false
     // `upload.add` rewrites the paths.
     const roots = partsOf(body).map(({ job, folder }) => ({ job, root: uploadRoot(folder.dir, job) }))
     const upload = new Upload(link.root, signal)

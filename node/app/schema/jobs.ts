@@ -19,7 +19,6 @@ import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 import { isUrl, MAX_URL_CHARS } from '../../files/buckets/address.ts'
 import { all, Count } from '../../core/schema.ts'
 import { Port, Rank } from './forward.ts'
-import { IN_PLACE_ONLY_IN_JOBS } from '../../jobs/fields/in-place.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 import { pathProblem } from '../../files/archive/names.ts'
 import { TOTAL_ONLY_IN_JOBS } from '../../jobs/fields/total.ts'
@@ -239,7 +238,6 @@ export const ProgramJobSchema = SubmitFields.omit(
   .refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
   .refine(({ needs }) => needs.maxNodes === undefined, { path: ['needs', 'maxNodes'], error: RANGE_ONLY_IN_JOBS })
   .refine(({ needs }) => needs.totalGpus === undefined, { path: ['needs', 'totalGpus'], error: TOTAL_ONLY_IN_JOBS })
-  .refine(({ inPlace }) => inPlace !== true, { path: ['inPlace'], error: IN_PLACE_ONLY_IN_JOBS })
 
 /** The job of a pipeline step. The step supplies its name, working directory and output. */
 export const StepJobSchema = SubmitFields.omit({
@@ -252,7 +250,7 @@ export const StepJobSchema = SubmitFields.omit({
   confirm: true,
   recipe: true,
   after: true
-}).refine(({ inPlace }) => inPlace !== true, { path: ['inPlace'], error: IN_PLACE_ONLY_IN_JOBS })
+})
 
 const NamedDigest = z.object(all(z.string(), 'name', 'sha256'))
 

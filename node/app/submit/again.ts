@@ -5,13 +5,12 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
-import { isWithin } from '../../core/text/only.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import { isUploadFolder } from '../../files/uploads.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { NOTEBOOK_TOKEN } from '../../jobs/running/requester/notebook.ts'
-import { isWithin as isPathWithin } from '../../machine/privileged/host/within.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import { UsageError } from '../command/errors.ts'
 import { isYamlFile } from './after-file.ts'
 import { type Described, describeJob, type JobOptions } from './describe.ts'
@@ -45,7 +44,6 @@ export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promi
   const { flags: fields, label } = withFlags({ flags, label: (key) => `${flagLabel(key)} of ${job}` }, caller.typed)
   // A new rule replaces the setting, as it does for a first run.
   if (caller.typed.only !== undefined && caller.typed.withinSetting === undefined) delete fields.withinSetting
-  refuseWiderInPlace(stored, fields, caller)
   // Variables add up, as those of `--env` do.
   if (flags.shellEnv && caller.typed.shellEnv)
     fields.shellEnv = [...new Set([...flags.shellEnv, ...caller.typed.shellEnv])]
@@ -82,9 +80,7 @@ export async function repeatedJob(
     match: async (hashes) => await node.matchVariables(job, hashes),
     commandWith: (flags) => `swarm job again ${job} ${flags}`
   })
-  // Only the CLI applies a result, and only its user can agree to show her paths.
-  const { inPlace: _, ...repeated } = fields
-  const request = { ...options, fields: changedFields(repeated, change), command: earlier.command, env }
+  const request = { ...options, fields: changedFields(fields, change), command: earlier.command, env }
   const described = { ...(await describeJob(request)), differences }
   if (described.body.reserveOutput !== true) return described
   const siblingOutput = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
@@ -117,17 +113,6 @@ function refuseUnrepeatableJob(earlier: EarlierSubmission): void {
       `${job} is a fine-tuning, whose memory is estimated for each run`,
       `repeat its \`swarm finetune\` command, or continue it if it was stopped: swarm finetune --resume ${job}`
     )
-}
-
-/** The setting may have turned `--in-place` on, which holds only for the providers that the earlier job allowed. */
-function refuseWiderInPlace({ job, flags }: EarlierSubmission, fields: RunFlags, { typed }: Caller): void {
-  const { only } = flags as RunFlags
-  if (fields.inPlace !== true || typed.inPlace !== undefined || only === undefined) return
-  if (fields.only !== undefined && isWithin(fields.only, only)) return
-  throw new UsageError(
-    `${job} ran in place with --only ${only}, and this re-run would show your paths to others`,
-    'add --in-place or --no-in-place'
-  )
 }
 
 function refuseLostUpload({ job, flags }: EarlierSubmission, { typed }: Caller): void {
@@ -182,7 +167,7 @@ function changedInputs(earlierJob: EarlierSubmission, newJob: EarlierSubmission)
   for (const pair of flags.data ?? []) {
     const [name = ''] = pair.split('=', 1)
     const path = pair.slice(name.length + 1)
-    if (!((newJob.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isPathWithin(path, dir))
+    if (!((newJob.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isWithin(path, dir))
       changes.push(`${path} is not uploaded with the code, because it was a dataset of ${job}`)
     const earlierSourceJob = sourceJobOf(earlierJob, name)
     const newSourceJob = sourceJobOf(newJob, name)

@@ -10,7 +10,6 @@ import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
 import { homeWarnings } from './home-datasets.ts'
-import { scratchWarning } from './job/differences.ts'
 import { mountWarnings } from './job/outdated-mounts.ts'
 import { type ProjectFields, withProject } from './job/packages.ts'
 import { recipeOf, type RecipeOrigin } from './job/recipe.ts'
@@ -115,7 +114,7 @@ function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]
 }
 
-type Program = Pick<Submission, 'command' | 'needs' | 'inPlace'> & Pick<ProjectFields, 'repository'>
+type Program = Pick<Submission, 'command' | 'needs'> & Pick<ProjectFields, 'repository'>
 
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
@@ -149,15 +148,13 @@ export function workingDirOf({ source }: Submission): string {
   return 'dir' in source ? source.dir : ''
 }
 
-/** @param hasResults false for a service, whose files are not downloaded */
 export function commandWarnings(
-  { command, needs, repository, inPlace }: Program,
+  { command, needs, repository }: Program,
   dir: string,
-  variables: Submission['env'],
-  hasResults = true
+  variables: Submission['env']
 ): string[] {
   const root = uploadRoot(dir, { repository })
   const mpi =
     needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true, root) : undefined
-  return [mpi, scratchWarning(command, hasResults, inPlace)].filter((warning) => warning !== undefined)
+  return mpi === undefined ? [] : [mpi]
 }

@@ -2,10 +2,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { ProgramJobSchema, StepJobSchema, SubmitSchema } from '../schema/jobs.ts'
 import { readSubmission } from './job/submission.ts'
 import { localPathsOf } from './local-paths.ts'
-import { describeMap } from './map.ts'
 
 /** A home directory with `project/sub`, and a link to it. */
 function makeHome(t: ExecutionContext): { home: string; link: string } {
@@ -28,18 +26,4 @@ test('a job cannot run in place in the home directory itself', (t) => {
   const read = (inPlace: boolean) => readSubmission({ workingDir: home, inPlace }, ['true'], { HOME: home }, false)
   t.notThrows(() => read(false))
   t.throws(() => read(true), { message: /^--in-place: the project \S+ is the home directory/ })
-})
-
-test('only a single job runs in place', async (t) => {
-  const { home } = makeHome(t)
-  const request = {
-    fields: { workingDir: join(home, 'project'), inPlace: true },
-    command: ['true'],
-    env: { HOME: home }
-  }
-  const job = readSubmission(request.fields, request.command, request.env, false)
-  t.like(SubmitSchema.parse(job), { inPlace: true, localPaths: { home } })
-  for (const schema of [ProgramJobSchema, StepJobSchema])
-    t.regex(schema.safeParse(job).error?.message ?? '', /only a single job/)
-  await t.throwsAsync(describeMap(request, { inputs: ['a'] }), { message: /^--in-place: only a single job/ })
 })

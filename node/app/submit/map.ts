@@ -6,7 +6,7 @@ import { withoutSingleJobFields } from '../../jobs/job.ts'
 import { workloadName } from './job/source.ts'
 import { describeJob, type JobRequest } from './describe.ts'
 import { outputFolder } from './job/result-folder.ts'
-import { withBudgetUnit, refuseInPlace, refuseRange } from './job/needs.ts'
+import { withBudgetUnit, refuseRange } from './job/needs.ts'
 import { readAs } from './job/values.ts'
 import { UsageError } from '../command/errors.ts'
 import { writtenUnit } from '../../jobs/fields/limit-unit.ts'
@@ -26,7 +26,6 @@ export async function describeMap<Plan extends MapFields>(request: JobRequest, {
   // Even if it is set on the job, the cost limit applies to the whole map, not to each worker.
   const { maxCost: jobMaxCost, ...fields } = request.fields
   refuseRange(fields, 'remove it: a map already uses several providers')
-  refuseInPlace(fields)
   const maxCost = mapMaxCost ?? jobMaxCost
   if (maxCost !== undefined && plan.maxCostMicro !== undefined)
     throw new UsageError('give maxCost or maxCostMicro, not both')

@@ -67,11 +67,11 @@ test('a rerun gets a folder of its own, which the next rerun does not inherit, u
 
 test('a requested map keeps its checks and cost limit, and has the warnings of a job', async (t) => {
   const folder = projectFolder(t, { 'train.py': '' })
-  const job = { command: 'python train.py --out /tmp/ck' }
+  const job = { command: 'python train.py', data: { all: '/' } }
   const plan = { inputs: ['a'], check: { share: 0.5 }, maxCostMicro: 7, alsoFrom: ['/more'] }
   const { body, warnings } = await requestedMap(RunMapSchema.parse({ folder, job, ...plan }), env)
   t.like(body, { ...plan, dir: folder, from: folder, output: join(folder, 'swarm-results', 'train') })
-  t.regex(warnings.join(), /^\/tmp\/ck is neither uploaded nor downloaded/)
+  t.regex(warnings.join(), /is a home directory, or contains one/)
   t.deepEqual((await jobDescribed(job, folder)).warnings, warnings)
 })
 

@@ -139,12 +139,14 @@ export function list<T extends string>(
   }
 }
 
-/** Directories, which become absolute, or the word `all`. */
-export const projects: Kind<string[]> = list(
-  z.string().transform((value) => (value === 'all' ? value : expandPath(value))),
-  'all, or directories separated by commas',
-  'all|DIR,…'
-)
+/** A boolean that 0.8.0 stored as the directories for which it was true, or as `all`. Such a value counts as true. */
+export const booleanOrDirectories: Kind<boolean> = {
+  ...boolean,
+  schema: z.union([
+    boolean.schema,
+    z.union([z.array(z.string()), z.string().regex(/^(all$|[.~])|\//)]).transform(() => true)
+  ])
+}
 
 /** Package indexes that jobs may choose. */
 export const packageIndexes: Kind<string[]> = list(

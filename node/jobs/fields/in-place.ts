@@ -1,16 +1,19 @@
-/** The rules for `--in-place`. */
+/** Whether a job runs in place: at the path of its project, with the home directory of its user. */
 import { localMountsProblem, type LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
-
-export const IN_PLACE_ONLY_IN_JOBS = 'only a single job can run in place, since its result is applied to the project'
 
 interface Job {
   inPlace?: boolean | undefined
   localPaths?: Required<LocalMounts> | undefined
-  env: Readonly<Record<string, string>>
+  env?: Readonly<Record<string, string>> | undefined
+}
+
+/** Fills in the default. A job that cannot run in place, and did not ask for it, runs at `/work`. */
+export function withInPlace<J extends Job>(job: J, setting: boolean): J & { inPlace: boolean } {
+  return { ...job, inPlace: job.inPlace ?? (setting && inPlaceProblem({ ...job, inPlace: true }) === undefined) }
 }
 
 /** Why a job cannot run in place, and what to do. */
-export function inPlaceProblem({ inPlace, localPaths, env }: Job): [problem: string, fix: string] | undefined {
+export function inPlaceProblem({ inPlace, localPaths, env = {} }: Job): [problem: string, fix: string] | undefined {
   if (inPlace !== true) return undefined
   if (localPaths === undefined)
     return ['--in-place: this job uploads no directory of yours', 'run it without --in-place']

@@ -392,12 +392,11 @@ export const JOB_FIELDS = {
     'with --min-nodes: fail after this many consecutive restarts without progress (default: 10)',
     { topic: 'multiNode', to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
   ),
-  inPlace: field(booleanFlag, "run at the project's local path with your $HOME, and apply the result afterwards", {
-    topic: 'results',
-    to: 'job.inPlace',
-    not: ['study', 'service', 'notebook'],
-    isFlagOnly: true
-  }),
+  inPlace: field(
+    booleanFlag,
+    "run at the project's local path with your $HOME (default: the in-place setting, which is on)",
+    { topic: 'results', to: 'job.inPlace', page: '../guides/in-place.md' }
+  ),
   acceptLoss: field(
     booleanFlag,
     'with --min-nodes: count the result as complete even if files were lost with a provider',

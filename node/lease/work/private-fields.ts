@@ -146,15 +146,15 @@ function decodeLocalMounts(text: string): LocalMounts | undefined {
   return localMountsProblem(mounts) === undefined ? mounts : undefined
 }
 
-/** Removes the project's path, which names a user and a directory, unless the user asked to run the job in place. */
+/** Removes the project's path, which names a user and a directory, unless the job runs in place. */
 export function withoutOptionalPaths(env: Variables): Variables {
   return decodeFields(env).localMounts?.home === undefined ? withoutVariables(env, [Reserved.localMounts]) : env
 }
 
 /** Gives a job that runs in place its directories, and turns the paths that the requester translated back. */
-export function withLocalPaths(env: Variables): Variables {
+export function withLocalPaths(env: Variables, canMount = true): Variables {
   const { localMounts, pathVariables } = decodeFields(env)
-  if (localMounts?.home === undefined) return withoutVariables(env, [PROJECT_VARIABLE])
+  if (localMounts?.home === undefined || !canMount) return withoutVariables(env, [PROJECT_VARIABLE])
   const { project, home } = localMounts
   const translated = [...pathVariables, 'PYTHONPATH']
   const entries = Object.entries(env).map(

@@ -42,6 +42,7 @@ import type { ResultFolders } from '../runtime/pack-output.ts'
 import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
+import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { sandboxRootOf } from '../sandbox/spec.ts'
 import { LeaseScaling } from '../scaling/scaling.ts'
 import { LeaseShared } from '../shared/shared.ts'
@@ -80,6 +81,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     timeStep,
     folder: join(dir, name),
     root: sandboxRootOf(options),
+    canMountPaths: hasAbility(options.privileged, 'mounts') && options.cannotAttach !== true,
     onPreparing: (line: string) => reports.send({ type: 'preparing', line })
   }
   const files = new LeaseFiles(context)
@@ -99,7 +101,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     workdir: image.workdir,
     home: program.home ?? image.home,
     ...(localPaths.mounted && { projectPath: localPaths.mounted.project }),
-    ...(localPaths.mounted?.home !== undefined && { returnsOutside: true }),
+    ...(localPaths.isInPlace && { returnsOutside: true }),
     leavesRayResults: program.leavesRayResults,
     ...(program.subdir !== '' && { subdir: program.subdir })
   })

@@ -53,27 +53,18 @@ test('a job that waits for another is told that it lacks the files of that one',
   t.regex(stderr, /gets the project as it is now, without the files of train/)
 })
 
-test('the setting does not let a job past a stricter SWARM_ONLY', async (t) => {
-  const { node, run, submissions } = await setUp(t, 'friend')
-  node.people.only = 'friends'
-  const { stderr } = await run(['--detach'], { SWARM_IN_PLACE: 'all', SWARM_ONLY: 'mine' })
-  t.regex(stderr, /SWARM_ONLY is mine/)
-  t.deepEqual(submissions, [])
-})
-
-test('the setting holds in its directories, and only if no stranger can get the job', async (t) => {
-  const cases: Array<[flags: string[], setting: string, isInPlace: boolean]> = [
-    [['--only', 'mine'], '.', true],
-    [['--only', 'mine'], '/elsewhere', false],
-    [['--only', 'mine', '--no-in-place'], 'all', false],
-    [['--only', 'anyone'], 'all', false]
+test('a job runs in place unless its flag or the setting says false', async (t) => {
+  const cases: Array<[flags: string[], variables: object, isInPlace: boolean]> = [
+    [[], {}, true],
+    [['--no-in-place'], {}, false],
+    [[], { SWARM_IN_PLACE: 'false' }, false],
+    [['--in-place'], { SWARM_IN_PLACE: 'false' }, true],
+    [[], { SWARM_IN_PLACE: '~/thesis,/elsewhere' }, true]
   ]
-  for (const [flags, setting, isInPlace] of cases) {
+  for (const [flags, variables, isInPlace] of cases) {
     const { run, submissions } = await setUp(t, 'friend')
-    const { stderr } = await run([...flags, '--detach'], { SWARM_IN_PLACE: setting })
-    t.is(submissions[0]?.inPlace ?? false, isInPlace, stderr)
-    t.is(stderr.includes('swarm job apply j-'), isInPlace)
-    t.is(stderr.includes('strangers could learn your paths'), flags.includes('anyone'))
+    const { stderr } = await run([...flags, '--detach'], variables)
+    t.is(submissions[0]?.inPlace, isInPlace, stderr)
   }
 })
 
@@ -95,9 +86,9 @@ test('in a terminal, each file is named once, and the question fits', async (t) 
   t.regex(stdout, /^ {2}writes code: .{1,83}\r?$/m)
 })
 
-test('without --in-place, the JSON comes before the summary', async (t) => {
+test('with --no-in-place, the JSON comes before the summary', async (t) => {
   const { workDir, env } = await setUp(t, 'friend')
   const within = ['sh', '-c', '"$@" 2>&1', 'sh']
-  const { stdout } = await start(['run', '--json', '--', 'true'], { cwd: workDir, env, within }).ended
+  const { stdout } = await start(['run', '--no-in-place', '--json', '--', 'true'], { cwd: workDir, env, within }).ended
   t.regex(stdout, /^\{"job".*receipts are signed/ms)
 })

@@ -45,8 +45,6 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
   if (isOverridden) warn(err, `${variableOf(key)} is set, and takes precedence`)
   if (key === 'monthlyLimit') warn(err, 'to change the limit of a running node, use `swarm limit`')
   if (output.json) return printJson(output, { key, file })
-  // Commands read this one themselves.
-  if (key === 'inPlace') return err.line(`${text === undefined ? 'reset' : 'saved'} ${name}`)
   const when = isOverridden ? `starts without ${variableOf(key)}` : 'the next start'
   err.line(`${text === undefined ? 'reset' : 'saved'} ${name} for ${when}; a running node keeps its settings`)
 }

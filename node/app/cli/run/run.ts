@@ -49,7 +49,7 @@ import { warnOfUnapplied, warnUnlessOwnOutputs } from '../../connection/unapplie
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
 import { recordSubmission } from '../apply/in-place.ts'
-import { withInPlaceSetting } from '../apply/setting.ts'
+import { withInPlace } from '../../../jobs/fields/in-place.ts'
 import { detachedPrices } from '../../job-text/price-notes.ts'
 import { maySpanNodes } from '../../../../protocol/fit/total.ts'
 
@@ -63,8 +63,7 @@ export async function run(rawInvocation: Invocation<RunFlags>): Promise<number> 
   const { flags, output } = invocation
   const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
   if (warning !== undefined) warn(output.err, warning)
-  const lifted = { ...invocation, ...liftVariables(flags, invocation.args) }
-  return await submitAndFollow({ ...lifted, flags: await withInPlaceSetting(lifted) }, file)
+  return await submitAndFollow({ ...invocation, ...liftVariables(flags, invocation.args) }, file)
 }
 
 /** Submission options that do not come from command-line flags. */
@@ -149,7 +148,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const isFollowed = flags.detach !== true && flags.dryRun !== true
   const outdated = await warnOfUnapplied((isFollowed ? output : (terminal ?? output)).err, uploads)
   const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
-  let submission: Submission = { ...audience, ...describedJob, ...marks, recipe }
+  let submission: Submission = withInPlace({ ...audience, ...describedJob, ...marks, recipe }, node.config.inPlace)
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)

@@ -46,5 +46,5 @@ export async function describeService(
   const { notes, ...described } = await describeWorkload(service, env)
   // Clients print each note as "left out NOTE", so it is phrased to fit.
   if (origin !== undefined && onNotice === undefined) notes.push(`an official build: ${origin}`)
-  return { ...described, notes, warnings: commandWarnings(service.job, service.dir, service.env, false) }
+  return { ...described, notes, warnings: commandWarnings(service.job, service.dir, service.env) }
 }

@@ -8,18 +8,6 @@ const IS_DRAINED_SCRIPT =
 const PROBE_TIMEOUT_MS = 30_000
 
 /**
- * Matches an argument, or an option's value in a shell line, that points into a job's discarded scratch directories.
- */
-const SCRATCH_PATH = /(?:^|=|--[\w-]+ +)["']?((?:\/tmp|\/var\/tmp|\/dev\/shm|~(?=\/)|\$HOME)(?:\/[^\s"']*)?)(?![^\s"'])/
-
-export function scratchWarning(command: readonly string[], hasResults = true, inPlace = false): string | undefined {
-  const path = command.map((word) => SCRATCH_PATH.exec(word)?.[1]).find(Boolean)
-  if (path === undefined || (inPlace && !path.startsWith('/dev/shm'))) return undefined
-  if (!hasResults) return `${path} is not uploaded; if the program needs your files there, pass them with --data`
-  return `${path} is neither uploaded nor downloaded; to get what the program writes there, use a relative path`
-}
-
-/**
  * Warns if stdin has data, or is a pipe that may still receive some. Does not read stdin, which may belong to a shell
  * loop around the command.
  * @param mayBeCron whether to ignore a drained pipe. Cron gives every command an empty pipe, and mails all output.

@@ -83,7 +83,7 @@ export function addRunFlags<C extends Command>(run: C): C {
     .optionsGroup(FIELD_HEADINGS.multiNode)
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
     .optionsGroup(FIELD_HEADINGS.results)
-    .option('--no-in-place', 'do not run in place, even if the setting or the earlier job says so')
+    .option('--no-in-place', 'run at /work with a temporary $HOME, and leave the result in its directory')
     .optionsGroup(FIELD_HEADINGS.common)
     .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
     .option('--dry-run', 'show the plan without running anything')

@@ -8,7 +8,6 @@ import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
 import { type CostLimits, limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
-import { IN_PLACE_ONLY_IN_JOBS } from '../../../jobs/fields/in-place.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../../jobs/fields/range.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { TOTAL_ONLY_IN_JOBS, USE_NODES } from '../../../jobs/fields/total.ts'
@@ -107,11 +106,6 @@ export function withoutReplacedRange<Flags extends NodeFlags>(
 export function refuseRange(flags: NodeFlags, fix = 'autoscale a service with --replicas, like 1..8'): void {
   if (expandRange(flags).maxNodes !== undefined) throw new UsageError(RANGE_ONLY_IN_JOBS, fix)
   if (flags.totalGpus !== undefined) throw new UsageError(TOTAL_ONLY_IN_JOBS, USE_NODES)
-}
-
-/** For workloads, whose many results cannot be applied. @throws UsageError */
-export function refuseInPlace({ inPlace }: Pick<FieldFlags, 'inPlace'>): void {
-  if (inPlace === true) throw new UsageError(`--in-place: ${IN_PLACE_ONLY_IN_JOBS}`, 'remove --in-place')
 }
 
 /** @throws UsageError */

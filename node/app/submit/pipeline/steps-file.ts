@@ -20,7 +20,7 @@ import { readAs } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
 import { withStricterOnly } from '../job/own-rule.ts'
-import { refuseInPlace, refuseRange } from '../job/needs.ts'
+import { refuseRange } from '../job/needs.ts'
 
 /** The body of the request that starts a pipeline. */
 export type StepsBody = z.input<typeof StepsSubmitSchema>
@@ -157,7 +157,6 @@ function readStep(
   const { flags, label } = withFlags(fileParts, cliFlags)
   if (command.length === 0 && flags.image === undefined)
     throw new UsageError(`${locate([])}: no program specified`, `add: command: python ${name}.py`)
-  refuseInPlace(flags)
   if (map !== undefined) refuseRange(flags, `set it only in steps without a map, not for ${name}`)
   // The pieces of a map need no Ray.
   const stepFlags = map === undefined ? flags : { ray: NO_RAY, ...flags }

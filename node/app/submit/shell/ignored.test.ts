@@ -121,7 +121,8 @@ test('what cannot be included is refused, and no symlink leads to a home directo
     absent: /does not exist/
   }
   for (const [path, message] of Object.entries(refusals)) await t.throwsAsync(sent(dir, path), { message })
-  t.deepEqual((await sent(dir, 'd')).files, ['d/x'])
+  // `d/y` travels as a link, without the content of its target.
+  t.deepEqual((await sent(dir, 'd')).files, ['d/x', 'd/y'])
 })
 
 test('only data is offered, unless a flag already sends it', async (t) => {
@@ -226,7 +227,7 @@ test('in place, a link inside an included directory stays a link, also beside on
   const dir = project(t, { '.gitignore': 'wandb\n', 'wandb/run-1/model': 'x', '../logs/core.log': 'x' })
   symlinkSync('run-1', join(dir, 'wandb/latest-run'))
   symlinkSync(join(dir, '../logs/core.log'), join(dir, 'wandb/run-1/core.log'))
-  const job = await withIncluded<IncludeFields>({ include: ['wandb'], inPlace: true }, dir, [], {})
+  const job = await withIncluded<IncludeFields>({ include: ['wandb'] }, dir, [], {})
   const included = includedOf(dir, job)
   const { entries } = await selectEntries(dir, { maxEntries: 1000, included, without: included.large })
   t.like(

@@ -19,7 +19,7 @@ const ARCHIVE_SHARE = { sizeBytes: 256 << 20, files: 20_000 }
 /** More large files in one directory share a dataset. */
 const MAX_SINGLE_FILES = 8
 
-export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository' | 'inPlace'>
+export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository'>
 
 /**
  * @param excluded absolute paths that the job does not upload
@@ -74,8 +74,8 @@ export async function withIncluded<Job extends IncludeFields>(
       continue
     }
     // A dataset turns links into copies, and the program could then not replace one such as `latest-run`.
-    const links = job.inPlace === true ? found.innerLinks : []
-    if (statSync(path).isDirectory()) addDataset(path, path, [...new Set([...found.except.keys(), ...links])])
+    if (statSync(path).isDirectory())
+      addDataset(path, path, [...new Set([...found.except.keys(), ...found.innerLinks])])
     else largeFiles.push(path)
   }
   for (const [folder, files] of Map.groupBy(largeFiles, dirname)) {

@@ -38,10 +38,10 @@ export const jobs = {
     default: true,
     description: "Stop or fail this node's jobs on every known difference from the local run"
   }),
-  inPlace: setting<string[]>({
-    kind: kinds.projects,
-    default: [],
-    description: 'The directories in and below which `swarm run` uses `--in-place` by default, or `all`'
+  inPlace: setting<boolean>({
+    kind: kinds.booleanOrDirectories,
+    default: true,
+    description: "Run jobs at their project's path with your `$HOME`, and let `swarm run` apply their results"
   }),
   retentionMs: setting<number>({
     kind: quantities.duration(MINUTE_MS),

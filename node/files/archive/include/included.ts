@@ -18,7 +18,6 @@ export interface IncludingJob {
   /** Relative to the working directory. */
   include?: string | readonly string[] | undefined
   data?: ReadonlyArray<Placement & { path?: string | undefined }> | undefined
-  inPlace?: boolean | undefined
 }
 
 /** Absolute paths. */
@@ -26,18 +25,17 @@ export interface Included {
   paths: string[]
   /** Those that travel as datasets. The archive has only what a dataset loses: directories and executables. */
   large: string[]
-  /** For a job in place: what those datasets leave out. The archive has the symlinks among it. */
+  /** What those datasets leave out. The archive has the symlinks among it. */
   excepted?: string[]
 }
 
-export function includedOf(dir: string, { include = [], data = [], inPlace }: IncludingJob): Included {
+export function includedOf(dir: string, { include = [], data = [] }: IncludingJob): Included {
   const paths = [include].flat().map((path) => resolve(dir, path))
   const large = data.flatMap(({ path, placeIn, except }) => {
     if (placeIn === undefined || path === undefined) return []
     const skipped = new Set(except)
     return [path, ...paths.filter((each) => dirname(each) === path && !skipped.has(basename(each)))]
   })
-  if (inPlace !== true) return { paths, large }
   const excepted = data.flatMap(({ path = '', except = [] }) => except.map((name) => join(path, name)))
   return { paths, large, excepted }
 }

@@ -70,6 +70,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       return rayHost
     }
     const options: WorkOptions = {
+      cannotAttach: host.attachMissing !== undefined,
       ...context,
       dir: workFolder(context.config.dataDir),
       otherDisks: host.disks?.watched ?? [],

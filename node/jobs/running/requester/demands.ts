@@ -184,10 +184,6 @@ function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmissio
   return mayBeMultiNode(needs) && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
-function withInPlace(needs: JobSubmission['needs'], { inPlace }: JobSubmission): JobSubmission['needs'] {
-  return inPlace === true ? withFeature(needs, Feature.inPlace) : needs
-}
-
 function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {
   return data.some(({ placeIn }) => placeIn !== undefined) ? withFeature(needs, Feature.include) : needs
 }
@@ -240,7 +236,7 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needsForUpload = withInPlace(withPlaced(withMpi(submission), submission), submission)
+  const needsForUpload = withPlaced(withMpi(submission), submission)
   const needs = withShared(withVolumeFeature(needsForUpload, submission), submission)
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,

@@ -56,7 +56,7 @@ export async function packSource(
 }
 
 async function packFiles(
-  { source, origin, output, image, repository, include, inPlace, data = [] }: JobSubmission,
+  { source, origin, output, image, repository, include, data = [] }: JobSubmission,
   library: SourceOptions['library'],
   options: PackOptions & { maxBytes: number }
 ): Promise<SourceArchive> {
@@ -70,7 +70,7 @@ async function packFiles(
     const without = [...(source.without ?? []), ...roots.filter(isLocalDataPath), ...(await imageFiles(image)), output]
     const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...options,
-      included: includedOf(source.dir, { include, data, inPlace }),
+      included: includedOf(source.dir, { include, data }),
       without,
       repository,
       alsoFrom: source.alsoFrom

@@ -17,6 +17,7 @@ import { withBuckets } from './buckets.ts'
 import { settingToKeep } from '../../people/audience-rules.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import { type EarlierJobs, omittedResultWarnings } from './earlier-jobs.ts'
+import { withInPlace } from '../../fields/in-place.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
 export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'secrets' | 'rulesOf' | 'needsArm'> {
@@ -48,7 +49,7 @@ export class Submitter {
     rulesOf(requested)
     const strict = resolveStrict(requested, this.#parts.config)
     const { submission, waitsFor, warnings } = await earlier.resolve(
-      await withBuckets({ ...requested, strict }, this.#parts)
+      await withBuckets(withInPlace({ ...requested, strict }, this.#parts.config.inPlace), this.#parts)
     )
     const isWaiting = waitsFor.length > 0 && submission.dryRun !== true
     const startMono = clock.monoMs()

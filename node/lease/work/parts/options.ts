@@ -36,6 +36,8 @@ export interface WorkOptions {
   /** See `watchDisks`. */
   otherDisks?: readonly string[]
   privileged: Privileged
+  /** Whether this machine cannot add mounts to a running sandbox. */
+  cannotAttach?: boolean
   /** Creates the runtime for a lease's programs. @param python the minor version that the job asks for */
   ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void, python?: string) => RayNode
   ports: MeshPorts

@@ -73,6 +73,8 @@ export interface LeaseProgramOptions
   ray: Pick<RayNode, 'startDriver'>
   client: Pick<TransferClient, 'fetchEnv' | 'followLog'>
   files: LeaseFiles
+  /** Whether the sandbox can give a job its user's paths. */
+  canMountPaths?: boolean
   image: Pick<LeaseImage, 'settings'>
   network: Pick<LeaseNetwork, 'members' | 'peerAt'>
   mpi?: Pick<LeaseMpi, 'withVariables' | 'command'>
@@ -138,7 +140,8 @@ export class LeaseProgram {
 
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
-    return withoutVariables(withRootedPaths(withLocalPaths(await this.#fetchAll()), this.#options.root), NODE_ONLY)
+    const { root, canMountPaths } = this.#options
+    return withoutVariables(withRootedPaths(withLocalPaths(await this.#fetchAll(), canMountPaths), root), NODE_ONLY)
   }
 
   async volumes(): Promise<JobVolume[]> {

@@ -128,6 +128,8 @@ class Fields(TypedDict, total=False):
     hold: Time
     # with min_nodes: fail after this many consecutive restarts without progress (default: 10)
     restarts: int
+    # run at the project's local path with your $HOME (default: the in-place setting, which is on)
+    in_place: bool
     # with min_nodes: count the result as complete even if files were lost with a provider
     accept_loss: bool
     # with min_nodes: automatically replace a provider that slows down the others (a straggler)

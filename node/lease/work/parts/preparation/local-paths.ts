@@ -15,22 +15,27 @@ import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 export interface LeaseLocalPathsOptions
   extends Pick<LeaseContext, 'name' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'privileged'>,
-    Pick<LeaseParts, 'program' | 'image' | 'files'> {}
+    Pick<LeaseParts, 'program' | 'image' | 'files'> {
+  canMountPaths: boolean
+}
 
 export class LeaseLocalPaths {
   /** The paths that this member has, once `mount` has resolved. */
   mounted: LocalMounts | undefined
+  /** Whether the job asked for its user's home directory, whose files then return even if it is not mounted. */
+  isInPlace = false
   readonly #options: LeaseLocalPathsOptions
 
   constructor(options: LeaseLocalPathsOptions) {
     this.#options = options
   }
 
-  /** Call it once `/work` and the image are mounted. Only a job that runs in place fails without its paths. */
+  /** Call it once `/work` and the image are mounted. Only a job that runs in place fails if a mount does. */
   async mount(): Promise<void> {
     const { program, image, files, signal, emit } = this.#options
     const { localMounts } = await program.fields()
-    if (localMounts === undefined) return
+    this.isInPlace = localMounts?.home !== undefined
+    if (localMounts === undefined || !this.#options.canMountPaths) return
     try {
       await this.#attach(localMounts)
       this.mounted = localMounts
@@ -39,7 +44,7 @@ export class LeaseLocalPaths {
       const { message } = cause as Error
       const [, reason = message] = /bad mount point: (.*)/.exec(message) ?? []
       if (localMounts.home !== undefined) {
-        const text = `the job cannot have the paths of --in-place here: ${reason}; run it without --in-place`
+        const text = `the job cannot have your paths here: ${reason}; run it with --no-in-place`
         throw new LayerError(LayerErrorCode.failed, text, { cause, reasonCode: ReasonCode.mount })
       }
       emit('work:no-local-path', { reason })
@@ -61,6 +66,7 @@ export class LeaseLocalPaths {
     }
     await privileged.attachLocalPaths(name, mounts)
     for (const path of home === undefined ? [] : [home, project])
-      if (image.hasFilesIn(path)) files.notes.push(`${NOTE}--in-place hides the image's own files in ${path}`)
+      if (image.hasFilesIn(path))
+        files.notes.push(`${NOTE}your own ${path} hides the image's files there; --no-in-place shows them`)
   }
 }
