@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
-import { type Decision, isWrite, planApply } from './plan.ts'
+import { type Decision, planApply } from './plan.ts'
 import { type JobRecord, markSettled } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone, writePlan } from './writer.ts'
@@ -28,7 +28,7 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
   const agreed = plan.map(
     (file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' })
   )
-  const files = agreed.some(isWrite)
+  const files = agreed.some(({ action }) => action !== 'keep')
     ? await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
     : agreed
   if (!files.some((file) => isMissed(file, record))) await markSettled(dataDir, record)

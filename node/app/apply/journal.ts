@@ -12,7 +12,8 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { internalError } from '../command/errors.ts'
 import { statOf } from '../../files/tree/disk.ts'
-import { recordsFolder } from './record.ts'
+import { LargeFiles } from './large-files.ts'
+import { readRecord, recordsFolder } from './record.ts'
 
 /** Replaced files can be checkpoints of many gigabytes. */
 export const UNDO_DAYS = 30
@@ -24,19 +25,25 @@ const ChangeSchema = z.object({
   /** Versions as in `disk.ts`. */
   before: z.string(),
   after: z.string(),
-  isUndone: z.boolean()
+  isUndone: z.boolean(),
+  /** The mode of a deleted directory. */
+  mode: z.number().optional(),
+  /** The earlier result that got the replaced file back. See `large-files.ts`. */
+  returnedTo: z.string().optional()
 })
 
 export type Change = z.infer<typeof ChangeSchema>
 
 export class Journal {
   readonly folder: string
+  readonly #dataDir: string
   readonly #job: string
   readonly #file: string
   readonly #changes: Map<string, Change>
 
   constructor(dataDir: string, job: string) {
     this.folder = join(journalsFolder(dataDir), job)
+    this.#dataDir = dataDir
     this.#job = job
     this.#file = join(this.folder, 'changes.json')
     const stored =
@@ -53,6 +60,20 @@ export class Journal {
   /** Those that were not undone. */
   get changes(): Change[] {
     return [...this.#changes.values()].filter(({ isUndone }) => !isUndone)
+  }
+
+  /** The directory that the job was submitted from. */
+  get project(): string | undefined {
+    return readRecord(this.#dataDir, this.#job)?.project
+  }
+
+  /** When the last change was recorded, by the clock of the file system. */
+  get recordedAtMs(): number {
+    return statOf(this.#file)?.mtimeMs ?? 0
+  }
+
+  largeFiles(): LargeFiles {
+    return new LargeFiles(this.#dataDir)
   }
 
   changeAt(path: string): Change | undefined {

@@ -23,6 +23,7 @@ import {
   versionOf
 } from '../../files/tree/disk.ts'
 import { Journal } from './journal.ts'
+import { LargeFiles } from './large-files.ts'
 import { localPathOf, type Places, placesOf } from './places.ts'
 import type { Doubt, Facts, Local, Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
@@ -65,7 +66,8 @@ async function realPathsOf(paths: readonly string[]): Promise<string[]> {
   return await Promise.all([...new Set(paths)].map(async (path) => await realPathOf(path).catch(() => path)))
 }
 
-async function returnedIn(folder: string, { record, signal }: ResultToApply): Promise<Returned[]> {
+async function returnedIn(folder: string, { dataDir, record, signal }: ResultToApply): Promise<Returned[]> {
+  const large = new LargeFiles(dataDir)
   const places = placesOf(folder, record)
   const returned: Returned[] = []
   const names = [...places.keys()]
@@ -78,6 +80,11 @@ async function returnedIn(folder: string, { record, signal }: ResultToApply): Pr
     const children = info?.isDirectory() === true ? namesIn(from) : []
     for (const child of children) names.push(`${name}/${child}`)
     if (children.length > 0) continue
+    const moved = info?.isSymbolicLink() === true ? large.movedFrom(from) : undefined
+    if (moved !== undefined) {
+      returned.push({ ...moved, path: localPathOf(name, places, record), type: 'file' })
+      continue
+    }
     const version = await returnedVersion(from, name, places, record).catch(() => '')
     returned.push({
       path: localPathOf(name, places, record),

@@ -1,29 +1,16 @@
-/**
- * Carries out a plan, and undoes it. All files are first written beside their destinations and synced, and only then
- * renamed. So a full disk changes nothing, and after a crash each file is whole, in its old or its new version.
- */
+/** Carries out a plan, and undoes it. */
 import fs from 'node:fs'
-import { dirname } from 'node:path'
-import { isDiskFull } from '../../core/disk/disk-space.ts'
-import { pacer } from '../../core/disk/file-calls.ts'
-import { syncAll } from '../../core/disk/sync.ts'
+import { basename, dirname, join } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
-import {
-  hasLinkAbove,
-  isExecutable,
-  parentsOf,
-  readChunks,
-  stampOf,
-  statOf,
-  targetIn,
-  versionOf
-} from '../../files/tree/disk.ts'
+import { hasLinkAbove, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
+import { removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
 import type { Change, Journal } from './journal.ts'
+import { isLarge, type LargeFiles, stageFile, tryLink } from './large-files.ts'
 import { type Decision, isWrite, type KeepReason } from './plan.ts'
-
-const FOLDER = 'folder'
-
-type Kept = { action: 'keep'; reason: KeepReason; error?: string }
+import { ABSENT, carryOut, databasesOf, FOLDER, type Step } from './steps.ts'
+import { hasNewerFile, timesUntil } from './times.ts'
 
 /** Returns the decisions as they turned out. @throws if the disk is full, or if `signal` aborts */
 export async function writePlan(
@@ -32,102 +19,146 @@ export async function writePlan(
   signal?: AbortSignal
 ): Promise<Decision[]> {
   const writes = plan.filter(isWrite)
-  if (writes.length === 0) return [...plan]
-  const outcomes = new Map<Decision, Kept | { action: 'same' }>()
-  const pending = (): Decision[] => writes.filter((file) => !outcomes.has(file))
-  const pause = pacer()
-  const forEachPending = async (step: (file: Decision) => Promise<void> | void): Promise<void> => {
-    for (const file of pending()) {
-      await pause()
-      signal?.throwIfAborted()
-      try {
-        // The disk may have changed since the plan, and on macOS two names of the result may be one file.
-        const outcome = await outcomeWithoutWriting(file)
-        if (outcome === undefined) await step(file)
-        else outcomes.set(file, outcome)
-      } catch (error) {
-        if (isDiskFull(error)) throw error
-        outcomes.set(file, failure(error))
-      }
+  const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
+  const folders = foldersOf(writes, deleted)
+  const times = timesOf(plan, folders)
+  const large = journal.largeFiles()
+  const steps = new Map(writes.map((file) => [file, stepOf(file, deleted, times.get(file.mtimeMs))]))
+  const parents = [...folders].map(([path, { isNew, mode, mtimeMs = 0 }]): Step => {
+    // The user may have added to the directory since the job did.
+    const time = Math.max(times.get(mtimeMs) ?? Date.now(), isNew ? 0 : (statOf(path)?.mtimeMs ?? 0))
+    return { path, type: 'folder', version: FOLDER, found: ABSENT, mode, mtimeMs: time }
+  })
+  const newFolders = parents.filter(({ path }) => folders.get(path)?.isNew)
+  const changes = changesOf([...steps.values(), ...newFolders], journal, large)
+  const earlier = new Map([...changes.keys()].map((path) => [path, journal.changeAt(path)]))
+  if (writes.length > 0) await journal.record([...changes.values()])
+  for (const [path, change] of earlier) if (change !== undefined) removeLeftover(journal.stagingPath(path))
+
+  const saved: string[] = []
+  const save = async ({ path }: Step, isInResult: boolean): Promise<void> => {
+    const file = journal.savedPath(path)
+    removeLeftover(file)
+    if (!tryLink(path, file) && !isInResult) await copyWithTime(path, file)
+    saved.push(path)
+  }
+  const onSaved = async (): Promise<void> => {
+    if (saved.length > 0) await syncPaths([...saved.map((path) => journal.savedPath(path)), journal.folder])
+  }
+  const emptyFolders = new Set(
+    writes.flatMap(({ path, type, action }) => (type === FOLDER && action !== 'delete' ? path : []))
+  )
+  const outcomes = await carryOut([...steps.values(), ...parents], { journal, large, save, onSaved, signal }).finally(
+    () => removeEmptyFolders(newFolders.flatMap(({ path }) => (emptyFolders.has(path) ? [] : path)))
+  )
+
+  const made = new Set([...steps.values()].flatMap((step) => (outcomes.has(step) ? [] : step.path)))
+  const unmade = [...steps.values()].flatMap(({ path }) => (made.has(path) ? [] : (changes.get(path) ?? [])))
+  if (unmade.length > 0)
+    await journal.record(unmade.map((change) => earlier.get(change.path) ?? { ...change, isUndone: true }))
+  for (const path of saved)
+    if (made.has(path) && (changes.get(path)?.returnedTo !== undefined || isLarge(statOf(journal.savedPath(path)))))
+      await large.keepOnly(path, journal.savedPath(path))
+  await finishUnchanged(plan, times, journal, large)
+  return plan.map((file) => ({ ...file, ...outcomes.get(steps.get(file) as Step) }))
+}
+
+function stepOf(file: Decision, deleted: ReadonlySet<string>, mtimeMs: number | undefined): Step {
+  const { path, from, version, local = ABSENT } = file
+  if (file.action === 'delete') return { path, type: 'nothing', version, found: local }
+  const base = { path, version, mtimeMs, found: deleted.has(path) ? ABSENT : local }
+  const target = targetIn(version)
+  if (target !== undefined) return { ...base, type: 'link', target }
+  const mode = beforeUmask(file.mode)
+  if (file.type === 'folder') return { ...base, type: 'folder', mode }
+  const create = async (staged: string): Promise<void> => {
+    if (await stageFile(from, staged, mode, base.found === ABSENT ? undefined : statOf(path)))
+      step.moved = { from, version, mode: file.mode & 0o777, mtimeMs: file.mtimeMs }
+  }
+  const step: Step = { ...base, type: 'file', create }
+  return step
+}
+
+/** Jobs run with the umask 022. A mode that is stricter than that was the program's choice. */
+function beforeUmask(mode: number): number {
+  return (mode & 0o755) | ((mode & 0o644) === 0o644 ? 0o022 : 0)
+}
+
+interface Folder {
+  isNew: boolean
+  mode?: number
+  mtimeMs?: number
+}
+
+/** The directories that these writes create or add to, with the mode and the time that they have in the result. */
+function foldersOf(writes: readonly Decision[], deleted: ReadonlySet<string>): Map<string, Folder> {
+  const folders = new Map<string, Folder>()
+  const seen = new Set<string>()
+  for (const file of writes.filter(({ action }) => action !== 'delete'))
+    for (let { path, from } = file; !seen.has(dirname(path)); ) {
+      path = dirname(path)
+      from = basename(dirname(from)) === basename(path) ? dirname(from) : ''
+      seen.add(path)
+      const isNew = statOf(path) === undefined || [...parentsOf(path), path].some((each) => deleted.has(each))
+      const returned = from === '' ? undefined : statOf(from)
+      if (returned?.isDirectory() === true)
+        folders.set(path, { isNew, mode: beforeUmask(returned.mode), mtimeMs: returned.mtimeMs })
+      else if (isNew) folders.set(path, { isNew })
+      if (!isNew) break
     }
+  return folders
+}
+
+/** A provider's clock may be ahead, but the job has written nothing after its result arrived here. */
+function timesOf(plan: readonly Decision[], folders: ReadonlyMap<string, Folder>): Map<number, number> {
+  const files = plan.filter(({ from, action }) => from !== '' && action !== 'keep')
+  const arrivedAtMs = files.reduce((latest, { from }) => Math.max(latest, statOf(from)?.ctimeMs ?? 0), 0)
+  const times = [...files, ...folders.values()].flatMap(({ mtimeMs }) => mtimeMs ?? [])
+  return timesUntil(Math.min(arrivedAtMs || Infinity, Date.now() + 1), times)
+}
+
+/** A path that is deleted and then added has one change. */
+function changesOf(steps: readonly Step[], journal: Journal, large: LargeFiles): Map<string, Change> {
+  const changes = new Map<string, Change>()
+  for (const { path, version, found } of steps.toSorted(
+    (a, b) => Number(a.version !== '') - Number(b.version !== '')
+  )) {
+    const earlier = changes.get(path) ?? journal.changeAt(path)
+    const moved = large.movedTo(path)
+    // If the user has deleted an applied file, undoing still leads back to the one that it replaced.
+    if (found.version === '' && earlier?.isUndone === false) changes.set(path, { ...earlier, after: version })
+    else
+      changes.set(path, {
+        path,
+        before: found.version,
+        after: version,
+        isUndone: false,
+        ...(found.version === FOLDER && { mode: statOf(path)?.mode }),
+        ...(moved?.version === found.version && { returnedTo: moved.from })
+      })
   }
+  return changes
+}
 
-  const neededFolders = new Set(writes.flatMap((file) => foldersFor(file)))
-  const newFolders = [...neededFolders].filter((folder) => statOf(folder) === undefined)
-  const earlier = new Map(writes.map(({ path }) => [path, journal.changeAt(path)]))
-  await journal.record([
-    ...newFolders.map((path) => ({ path, before: '', after: FOLDER, isUndone: false })),
-    ...writes.filter(({ type }) => type !== 'folder').map((file) => changeOf(file, earlier.get(file.path)))
-  ])
-  try {
-    await forEachPending(async (file) => await stage(file, journal.stagingPath(file.path)))
-    const files = pending().filter(({ type }) => type === 'file')
-    await sync(files.map(({ path }) => journal.stagingPath(path)))
-    const saved: string[] = []
-    await forEachPending(({ path, local }) => {
-      if (local?.type !== 'file') return
-      duplicate(path, journal.savedPath(path))
-      saved.push(journal.savedPath(path))
-      // A new hard link changes the ctime.
-      local.stamp = stampOf(statOf(path))
-    })
-    await sync([...saved, journal.folder])
-    await forEachPending(({ path, type }) => {
-      if (type !== 'folder') fs.renameSync(bytesOf(journal.stagingPath(path)), bytesOf(path))
-    })
-  } finally {
-    for (const { path } of writes) removeLeftover(journal.stagingPath(path))
-    const emptyFolders = new Set(pending().flatMap(({ path, type }) => (type === 'folder' ? path : [])))
-    removeEmptyFolders(newFolders.filter((folder) => !emptyFolders.has(folder)))
+/** A file of the project that the job wrote again with the same content gets only its time. */
+async function finishUnchanged(
+  plan: readonly Decision[],
+  times: ReadonlyMap<number, number>,
+  journal: Journal,
+  large: LargeFiles
+): Promise<void> {
+  const { project } = journal
+  for (const { path, from, action, type, local, version, mode, mtimeMs } of plan) {
+    const info = action === 'same' && type === 'file' ? statOf(path) : undefined
+    if (info === undefined || stampOf(info) !== local?.stamp || hasLinkAbove(path)) continue
+    const isOwn = project !== undefined && isWithin(path, project) && !isWithin(path, join(project, '.git'))
+    const isApplied = journal.changeAt(path)?.isUndone === false
+    const time = times.get(mtimeMs) ?? info.mtimeMs
+    if (isOwn && !isApplied && !local.isChanged && Math.abs(time - info.mtimeMs) > 0.002) setTime(path, time)
+    // An apply has died before it left the link.
+    if (isLarge(info) && info.nlink > 1 && info.ino === statOf(from)?.ino)
+      await large.leaveLinks(new Map([[path, { from, version, mode: mode & 0o777, mtimeMs }]]))
   }
-  await sync([...new Set([...newFolders, ...writes.map(({ path }) => path)].map((path) => dirname(path)))])
-  const unwritten = [...outcomes.keys()].filter(({ type }) => type !== 'folder')
-  if (unwritten.length > 0)
-    await journal.record(unwritten.map((file) => earlier.get(file.path) ?? { ...changeOf(file), isUndone: true }))
-  return plan.map((file) => ({ ...file, ...outcomes.get(file) }))
-}
-
-function foldersFor({ path, type }: Decision): string[] {
-  return type === 'folder' ? [...parentsOf(path), path] : parentsOf(path)
-}
-
-/** If the user has deleted an applied file, undoing still leads back to the one that it replaced. */
-function changeOf({ path, version, local }: Decision, earlier?: Change): Change {
-  const before = local?.version ?? (earlier?.isUndone === false ? earlier.before : '')
-  return { path, before, after: version, isUndone: false }
-}
-
-async function outcomeWithoutWriting(file: Decision): Promise<Kept | { action: 'same' } | undefined> {
-  if (hasLinkAbove(file.path)) return { action: 'keep', reason: 'through-link' }
-  const info = statOf(file.path)
-  if (stampOf(info) === (file.local?.stamp ?? '') || (file.type === 'folder' && info?.isDirectory())) return undefined
-  const version = await versionOf(file.path, info)
-  if (version === file.version) return { action: 'same' }
-  return version === file.local?.version ? undefined : { action: 'keep', reason: 'changed' }
-}
-
-async function stage(file: Decision, staged: string): Promise<void> {
-  for (const folder of foldersFor(file)) if (statOf(folder) === undefined) fs.mkdirSync(bytesOf(folder))
-  if (file.type === 'folder') return
-  removeLeftover(staged)
-  const target = targetIn(file.version)
-  if (target !== undefined) return fs.symlinkSync(bytesOf(target), bytesOf(staged))
-  const fd = fs.openSync(bytesOf(staged), 'wx', file.mode & 0o755)
-  try {
-    // A program that overwrites a private file leaves it private.
-    const replaced = file.local?.type === 'file' ? statOf(file.path) : undefined
-    if (replaced !== undefined) fs.fchmodSync(fd, withExecutableBit(replaced.mode & 0o777, isExecutable(file.mode)))
-    await readChunks(file.from, (chunk) => fs.writeFileSync(fd, chunk))
-    // Programs choose the newest checkpoint by its time.
-    fs.futimesSync(fd, new Date(), Math.min(file.mtimeMs, Date.now()) / 1000)
-  } finally {
-    fs.closeSync(fd)
-  }
-}
-
-function withExecutableBit(mode: number, isSet: boolean): number {
-  if (isExecutable(mode) === isSet) return mode
-  return isSet ? mode | ((mode & 0o444) >> 2) : mode & 0o666
 }
 
 export interface Undone {
@@ -137,71 +168,95 @@ export interface Undone {
   error?: string
 }
 
-/** Brings back what was replaced, and removes what was added. A file that has changed since then stays. */
+/** Brings back what was replaced or deleted, and removes what was added. A file that has changed since then stays. */
 export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<Undone[]> {
-  const { changes } = journal
-  const undone: Undone[] = []
-  for (const change of changes.filter(({ after }) => after !== FOLDER)) {
-    const outcome = await undoChange(change, journal, isDryRun).catch(failure)
-    if (outcome !== undefined) undone.push({ path: change.path, ...outcome })
+  const changes = journal.changes.toSorted((a, b) => a.path.length - b.path.length)
+  const undone = new Map<string, Omit<Undone, 'path'>>()
+  const removed = new Set<string>()
+  let steps: Step[] = []
+  for (const change of changes) {
+    const { path, before, after } = change
+    const isFreed = parentsOf(path).some((parent) => removed.has(parent))
+    if (!isDryRun) removeLeftover(journal.stagingPath(path))
+    const info = isFreed ? undefined : statOf(path)
+    const isBehindLink = !isFreed && hasLinkAbove(path)
+    const version = isBehindLink ? 'unknown' : await versionOf(path, info).catch(() => 'unreadable')
+    if (version === before) continue
+    if (version !== after && version !== '') {
+      undone.set(path, { action: 'keep', reason: isBehindLink ? 'through-link' : 'changed' })
+      continue
+    }
+    undone.set(path, { action: before === '' ? 'remove' : 'restore' })
+    const found = { version, stamp: stampOf(info) }
+    const isRemoved = version !== '' && (before === '' || before === FOLDER || version === FOLDER)
+    if (isRemoved) steps.push({ path, type: 'nothing', version: '', found })
+    if (isRemoved && version !== FOLDER) removed.add(path)
+    if (before !== '') steps.push(restoringStep(change, isRemoved ? ABSENT : found, journal))
   }
-  if (isDryRun || changes.length === 0) return undone
-  removeEmptyFolders(changes.flatMap(({ path, after }) => (after === FOLDER ? path : [])))
-  await sync([...new Set(changes.map(({ path }) => dirname(path)))])
-  const kept = new Set(undone.flatMap(({ path, action }) => (action === 'keep' ? path : [])))
-  const finished = changes.filter(({ path, after }) =>
-    after === FOLDER ? statOf(path) === undefined : !kept.has(path)
-  )
-  await journal.record(finished.map((change) => ({ ...change, isUndone: true })))
-  for (const { path } of finished) removeLeftover(journal.savedPath(path))
-  return undone
+  const databases = databasesOf(steps)
+  const open = await openDatabases([...databases])
+  const isTorn = (database: string): boolean =>
+    [database, ...journalsOf(database)].some((path) => undone.get(path)?.action === 'keep') ||
+    journalsOf(database).some((path) => !undone.has(path) && (statOf(path)?.size ?? 0) > 0)
+  const kept = new Set([...databases].filter((database) => open.includes(database) || isTorn(database)))
+  for (const { path } of steps.filter((step) => kept.has(databasePathOf(step.path))))
+    undone.set(path, { action: 'keep', reason: open.includes(databasePathOf(path)) ? 'open' : 'database' })
+  steps = steps.filter(({ path }) => !kept.has(databasePathOf(path)))
+
+  if (!isDryRun && changes.length > 0) {
+    setRestoredTimes(steps, journal)
+    for (const [{ path }, outcome] of await carryOut(steps, { journal, large: journal.largeFiles() }))
+      if (outcome.action === 'keep') undone.set(path, outcome)
+    const finished = changes.filter(
+      ({ path, after }) => undone.get(path)?.action !== 'keep' && !(after === FOLDER && statOf(path)?.isDirectory())
+    )
+    await journal.record(finished.map((change) => ({ ...change, isUndone: true })))
+    for (const { path } of finished) removeLeftover(journal.savedPath(path))
+  }
+  const files = changes.filter(({ before, after }) => before + after !== FOLDER)
+  return files.flatMap(({ path }) => (undone.has(path) ? { path, action: 'keep', ...undone.get(path) } : []))
 }
 
-/** Undefined if the change was never made, or is undone already. */
-async function undoChange(
-  { path, before, after }: Change,
-  journal: Journal,
-  isDryRun: boolean
-): Promise<Omit<Undone, 'path'> | undefined> {
-  if (hasLinkAbove(path)) return { action: 'keep', reason: 'through-link' }
-  const staged = journal.stagingPath(path)
-  if (!isDryRun) removeLeftover(staged)
-  const version = await versionOf(path)
-  if (version === before) return undefined
-  if (version !== after && version !== '') return { action: 'keep', reason: 'changed' }
-  if (before === '') {
-    if (!isDryRun) fs.unlinkSync(bytesOf(path))
-    return { action: 'remove' }
-  }
-  if (isDryRun) return { action: 'restore' }
+function restoringStep({ path, before, mode, returnedTo }: Change, found: Step['found'], journal: Journal): Step {
+  const base = { path, version: before, found }
   const target = targetIn(before)
-  try {
-    fs.mkdirSync(bytesOf(dirname(path)), { recursive: true })
-    if (target !== undefined) fs.symlinkSync(bytesOf(target), bytesOf(staged))
-    else if (duplicate(journal.savedPath(path), staged) === 'copied') await sync([staged])
-    fs.renameSync(bytesOf(staged), bytesOf(path))
-  } finally {
-    removeLeftover(staged)
+  if (target !== undefined) return { ...base, type: 'link', target }
+  if (before === FOLDER) return { ...base, type: 'folder', mode }
+  const saved = journal.savedPath(path)
+  const create = async (staged: string): Promise<void> => {
+    const from = returnedTo ?? ''
+    const returned = statOf(from)
+    const isInResult = returned !== undefined && (await versionOf(from, returned).catch(() => '')) === before
+    // The saved file may be another name of the result's, and have been edited there.
+    const isSaved = statOf(saved) !== undefined && (isInResult || statOf(saved)?.ino !== returned?.ino)
+    if (!isSaved && !isInResult) throw new Error('only the last replaced version of a large file is kept')
+    if (isSaved && !tryLink(saved, staged)) await copyWithTime(saved, staged)
+    if (isInResult && (isSaved || (await stageFile(from, staged, returned.mode, statOf(path)))))
+      step.moved = { from, version: before, mode: returned.mode & 0o777, mtimeMs: returned.mtimeMs }
   }
-  return { action: 'restore' }
+  const step: Step = { ...base, type: 'file', create, mtimeMs: (statOf(saved) ?? statOf(returnedTo ?? ''))?.mtimeMs }
+  return step
 }
 
-/** A hard link takes no time and no space, but works only within one file system. */
-function duplicate(from: string, to: string): 'linked' | 'copied' {
-  removeLeftover(to)
-  try {
-    fs.linkSync(bytesOf(from), bytesOf(to))
-    return 'linked'
-  } catch {
-    const { atime, mtimeMs } = fs.lstatSync(bytesOf(from))
-    fs.copyFileSync(bytesOf(from), bytesOf(to), fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
-    fs.utimesSync(bytesOf(to), atime, mtimeMs / 1000)
-    return 'copied'
-  }
+/**
+ * With their old times, the project is as it was before the apply. But a file that has been written since then may have
+ * been built from the job's versions, so the restored files must then be newer than it.
+ */
+function setRestoredTimes(steps: readonly Step[], { project, recordedAtMs }: Journal): void {
+  const files = steps.filter(({ type }) => type === 'file')
+  if (files.length === 0 || project === undefined) return
+  if (!hasNewerFile(project, recordedAtMs, new Set(steps.map(({ path }) => path)))) return
+  const now = Date.now()
+  const times = timesUntil(
+    now,
+    files.map(({ mtimeMs = 0 }) => now + mtimeMs)
+  )
+  for (const file of files) file.mtimeMs = times.get(now + (file.mtimeMs ?? 0))
 }
 
-function removeLeftover(path: string): void {
-  if (statOf(path) !== undefined && !hasLinkAbove(path)) fs.unlinkSync(bytesOf(path))
+async function copyWithTime(from: string, to: string): Promise<void> {
+  await fs.promises.copyFile(bytesOf(from), bytesOf(to), fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
+  setTime(to, statOf(from)?.mtimeMs)
 }
 
 function removeEmptyFolders(folders: readonly string[]): void {
@@ -211,15 +266,4 @@ function removeEmptyFolders(folders: readonly string[]): void {
     } catch {
       // It has files.
     }
-}
-
-/** `syncAll` syncs one file system, and the project, the home and `/tmp` may lie on three. */
-async function sync(paths: readonly string[]): Promise<void> {
-  for (const [device, group] of Map.groupBy(paths, (path) => statOf(path)?.dev))
-    if (device !== undefined) await syncAll(group[0] ?? '', group.map(bytesOf))
-}
-
-function failure(error: unknown): Kept {
-  const { code, message } = error as NodeJS.ErrnoException
-  return { action: 'keep', reason: 'failed', error: code ?? message }
 }

@@ -1,7 +1,7 @@
 /** Reads files without following links. Paths are absolute, and encoded as in `byte-names.ts`. */
 import { createHash } from 'node:crypto'
 import fs, { type Stats } from 'node:fs'
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { withParents } from '../../core/disk/folder.ts'
 import { bytesOf, nameOf } from '../archive/byte-names.ts'
@@ -98,6 +98,20 @@ export async function readChunks(path: string, onChunk: (chunk: Buffer) => unkno
       onChunk(buffer.subarray(0, length))
       await pause()
     }
+  } finally {
+    fs.closeSync(fd)
+  }
+}
+
+/**
+ * Calls `work` with a path that keeps leading into the directory of `path`, whatever happens to its parents meanwhile.
+ * @throws if a link leads to that directory
+ */
+export async function withPinnedFolder(path: string, work: (pinned: string) => Promise<void> | void): Promise<void> {
+  const fd = fs.openSync(bytesOf(dirname(path)), READ_FLAGS | fs.constants.O_DIRECTORY)
+  try {
+    if (isDiverted(fd, dirname(path))) throw new Error('its directory was replaced')
+    await work(process.platform === 'linux' ? `/proc/self/fd/${fd}/${basename(path)}` : path)
   } finally {
     fs.closeSync(fd)
   }

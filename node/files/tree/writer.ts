@@ -1,0 +1,164 @@
+/**
+ * Puts returned files on the user's disk. All files are first written under other names and synced, and only then
+ * renamed. So a full disk replaces nothing, and after a crash each file is whole, in its old or its new version.
+ */
+import { randomUUID } from 'node:crypto'
+import fs, { type Stats } from 'node:fs'
+import { dirname, join } from 'node:path'
+import pMap from 'p-map'
+import { isDiskFull } from '../../core/disk/disk-space.ts'
+import { pacer } from '../../core/disk/file-calls.ts'
+import { syncAll } from '../../core/disk/sync.ts'
+import { bytesOf } from '../archive/byte-names.ts'
+import { hasLinkAbove, isExecutable, statOf } from './disk.ts'
+
+/** What a real, absolute path is to hold. `nothing` removes a file, a link or an empty directory. */
+export type Write = { path: string; mtimeMs?: number | undefined } & (
+  | { type: 'file'; create: (staged: string) => Promise<void> }
+  | { type: 'link'; target: string }
+  | { type: 'folder'; mode?: number | undefined }
+  | { type: 'nothing' }
+)
+
+export interface WriteOptions<W> {
+  /** Where an entry is written before it gets its name. By default, that is beside its destination. */
+  stagingPath?: (path: string) => string
+  /** Runs once all files are staged and synced. */
+  prepare?: (batch: Batch<W>) => Promise<void>
+  /** Runs just before a path is replaced or removed. It compares again, and throws to keep what is there. */
+  makeWay?: (write: W, staged: string) => Promise<void>
+  /** How many files are staged at a time. */
+  concurrency?: number
+  signal?: AbortSignal | undefined
+}
+
+export interface Batch<W> {
+  /** Why each write that is left out was not made. */
+  errors: Map<W, unknown>
+  /** Runs a step for each write that is still to be made. A write whose step throws is left out. */
+  forEach: (step: (write: W) => Promise<void> | void) => Promise<void>
+}
+
+export class LinkAboveError extends Error {}
+
+/**
+ * What was written survives a power cut once this resolves, so the caller may then record it. One write that fails does
+ * not stop the others.
+ * @returns the error of each write that was not made
+ * @throws if the disk is full, or if `signal` aborts
+ */
+export async function writeTree<W extends Write>(
+  writes: readonly W[],
+  { stagingPath = besideOf, prepare, makeWay, concurrency = 1, signal }: WriteOptions<W> = {}
+): Promise<Map<W, unknown>> {
+  const errors = new Map<W, unknown>()
+  const pause = pacer()
+  const forEach = async (some: readonly W[], step: (write: W) => Promise<void> | void, atOnce = 1): Promise<void> => {
+    let checkedFolder = ''
+    let diskFull: unknown
+    const attempt = async (write: W): Promise<void> => {
+      await pause()
+      if (errors.has(write) || diskFull !== undefined || signal?.aborted === true) return
+      try {
+        if (dirname(write.path) !== checkedFolder && hasLinkAbove(write.path))
+          throw new LinkAboveError(`${write.path} would be written through a link`)
+        checkedFolder = dirname(write.path)
+        await step(write)
+      } catch (error) {
+        if (isDiskFull(error)) diskFull = error
+        errors.set(write, error)
+      }
+    }
+    await pMap(some, attempt, { concurrency: atOnce })
+    if (diskFull !== undefined) throw diskFull
+    signal?.throwIfAborted()
+  }
+
+  const folders = writes.filter(({ type }) => type === 'folder').toSorted((a, b) => a.path.length - b.path.length)
+  const removals = writes.filter(({ type }) => type === 'nothing').toSorted((a, b) => b.path.length - a.path.length)
+  const entries = writes.filter(({ type }) => type === 'file' || type === 'link')
+  const changedFolders = new Set(writes.map(({ path }) => dirname(path)))
+  const existing = new Set<string>()
+  const makeFolder = (path: string, mode = 0o777): void => {
+    if (!existing.has(path) && statOf(path)?.isDirectory() !== true) {
+      makeFolder(dirname(path))
+      fs.mkdirSync(bytesOf(path), mode | 0o700)
+      changedFolders.add(dirname(path))
+    }
+    existing.add(path)
+  }
+  const staged = new Map<W, string>()
+  const stage = async (write: W): Promise<void> => {
+    if (write.type === 'folder') return makeFolder(write.path, write.mode)
+    makeFolder(dirname(write.path))
+    const path = stagingPath(write.path)
+    staged.set(write, path)
+    if (write.type === 'link') fs.symlinkSync(bytesOf(write.target), bytesOf(path))
+    if (write.type === 'file') await write.create(path)
+    setTime(path, write.mtimeMs)
+  }
+  const commit = async (write: W): Promise<void> => {
+    const path = staged.get(write) ?? ''
+    await makeWay?.(write, path)
+    if (write.type !== 'nothing') fs.renameSync(bytesOf(path), bytesOf(write.path))
+    else if (statOf(write.path)?.isDirectory() === true) fs.rmdirSync(bytesOf(write.path))
+    else fs.unlinkSync(bytesOf(write.path))
+    staged.delete(write)
+  }
+
+  try {
+    await forEach(folders, stage)
+    await forEach(entries, stage, concurrency)
+    await syncPaths([...staged].flatMap(([write, path]) => (write.type === 'file' && !errors.has(write) ? path : [])))
+    await prepare?.({ errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
+    await forEach([...removals, ...entries], commit)
+  } finally {
+    for (const path of staged.values()) removeLeftover(path)
+  }
+  // Each new entry has changed the time of its directory.
+  await forEach(folders, ({ path, mtimeMs }) => setTime(path, mtimeMs))
+  await syncPaths([...changedFolders])
+  return errors
+}
+
+function besideOf(path: string): string {
+  return join(dirname(path), `.swarm-partial-${randomUUID()}`)
+}
+
+/**
+ * Opens a staged file. It gets `mode` less the umask. If it replaces a file, it gets that file's mode instead, as if a
+ * program had overwritten it, and only its executable bit follows `mode`.
+ */
+export function createFile(staged: string, mode: number, replaced?: Stats): number {
+  const fd = fs.openSync(bytesOf(staged), 'wx', mode & 0o777)
+  try {
+    if (replaced?.isFile() === true) fs.fchmodSync(fd, withExecutableBit(replaced.mode & 0o777, isExecutable(mode)))
+    return fd
+  } catch (error) {
+    fs.closeSync(fd)
+    throw error
+  }
+}
+
+function withExecutableBit(mode: number, isSet: boolean): number {
+  if (isExecutable(mode) === isSet) return mode
+  return isSet ? mode | ((mode & 0o444) >> 2) : mode & 0o666
+}
+
+export function setTime(path: string, mtimeMs: number | undefined): void {
+  try {
+    if (mtimeMs !== undefined) fs.lutimesSync(bytesOf(path), Date.now() / 1000, mtimeMs / 1000)
+  } catch {
+    // A file system that cannot hold the time still gets the content.
+  }
+}
+
+export function removeLeftover(path: string): void {
+  if (statOf(path) !== undefined && !hasLinkAbove(path)) fs.unlinkSync(bytesOf(path))
+}
+
+/** `syncAll` syncs one file system, and the project, the home and `/tmp` may lie on three. */
+export async function syncPaths(paths: readonly string[]): Promise<void> {
+  for (const [device, group] of Map.groupBy(paths, (path) => statOf(path)?.dev))
+    if (device !== undefined) await syncAll(group[0] ?? '', group.map(bytesOf))
+}
