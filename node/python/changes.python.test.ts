@@ -20,7 +20,7 @@ write("model.pt", "weights"); write("out/run 1/ck\\udce9.bin"); write("src/model
 os.symlink("model.pt", "best"); os.makedirs("empty/folder"); os.chmod("train.py", 0o600)
 for cache in ("__pycache__", "src/__pycache__", "out/.cache", "nb/.ipynb_checkpoints"): write(cache + "/file")
 write("wheels/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55\\n# more"); write("wheels/file")
-write("mine/CACHEDIR.TAG", "no signature"); write("wandb/run-1/files/config.yaml"); write(".gitignore", "*")
+write("env/pyvenv.cfg"); write("conda/conda-meta/history"); write("wandb/run-1/files/config.yaml"); write(".gitignore", "*")
 socket.socket(socket.AF_UNIX).bind("socket"); os.mkfifo("pipe")
 write("closed/file"); os.chmod("closed", 0)
 `
@@ -28,11 +28,14 @@ const FOUND = [
   '.gitignore',
   'best',
   'closed/file',
-  'mine/CACHEDIR.TAG',
   'model.pt',
+  'nb/.ipynb_checkpoints/file',
+  'out/.cache/file',
   'out/run 1/ck\\udce9.bin',
   'src/model.py',
-  'wandb/run-1/files/config.yaml'
+  'wandb/run-1/files/config.yaml',
+  'wheels/CACHEDIR.TAG',
+  'wheels/file'
 ]
 
 function run(t: ExecutionContext, script: string): string[] {
@@ -48,7 +51,7 @@ function run(t: ExecutionContext, script: string): string[] {
     .split('\n')
 }
 
-test('in a copy of what was sent, what a program made or wrote to is found, without caches and sockets', (t) => {
+test('in a copy of what was sent, what a program made or wrote to is found, without virtualenvs and sockets', (t) => {
   const script = `
 shutil.copytree("sent", "work", symlinks=True); os.chdir("work")
 ${PROGRAM}
@@ -67,7 +70,7 @@ ${PROGRAM}
 os.mknod("src/old.py", stat.S_IFCHR, os.makedev(0, 0))
 # A file can change without a new time.
 old = os.stat("../sent/out/loss"); write("out/loss", "2"); os.utime("out/loss", ns=(old.st_atime_ns, old.st_mtime_ns))
-os.chdir(".."); shutil.copytree("layer/wheels", "work/wheels"); os.makedirs("work/closed")
+os.chdir(".."); shutil.copytree("layer/env", "work/env"); shutil.copytree("layer/conda", "work/conda"); os.makedirs("work/closed")
 os.chmod("layer/closed", 0o700)
 found = changed("work", "sent", "layer")
 `

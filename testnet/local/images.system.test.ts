@@ -177,7 +177,7 @@ print(open('/app/rows').read(), open('/app/own').read()[:3])
   const { code, stdout, stderr } = await stage.start(stage.requester, args, stage.folder('')).ended
   t.is(code, 0, stderr)
   t.is(stdout, [1, 2, 3, 4, 5, 6].map((number) => `${number} own\n`).join(''))
-  for (const part of [/such as \/output\/lost:/, /such as plots\//, /changed \/app\/own of/]) t.regex(stderr, part)
+  for (const part of [/such as \/output\/lost:/, /changed \/app\/own of/]) t.regex(stderr, part)
 })
 
 it(`${NEEDS} an image file goes from the requester to the members of a job, which all get the same`, async (t) => {

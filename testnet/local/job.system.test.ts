@@ -169,24 +169,26 @@ it(`${NEEDS} files that are too large, sockets and links to nothing are named at
   await stage.checkHistory(t)
 })
 
-it(`${NEEDS} what a program saves in its working directory comes back, and a data set that it left there costs nothing`, async (t) => {
+it(`${NEEDS} what a program saves in its working directory comes back, and what does not fit fails the run`, async (t) => {
   const output = stage.output()
   const folder = stage.folder(ORDINARY)
   writeFileSync(join(folder, 'notes.txt'), 'sent')
   const flags = ['--cpus', '1', '--memory', '800MB', '--ray', 'none', '--working-dir', folder, '--output', output]
   const { code, stderr } = await stage.swarm(stage.requester, 'run', ...flags, '--', 'python', 'main.py')
-  t.is(code, 0, stderr)
+  t.is(code, 125, stderr)
   const [name = ''] = readdirSync(output).filter((each) => each !== 'log.txt')
   const files = readdirSync(join(output, name), { recursive: true }).map(String)
   t.deepEqual(files.filter((file) => !file.startsWith('data')).sort(), [
+    '.cache',
+    '.cache/hub',
     'model.pt',
     'out',
     'out/checkpoint-1',
     'out/checkpoint-1/trainer_state.json',
     'swarm-deleted.txt',
-    'swarm-left-behind.txt'
+    'swarm-lost.txt'
   ])
-  t.regex(stderr, /not downloaded: .*: data: \d of 11 files, \d0 MiB/)
+  t.regex(stderr, /incomplete result: .*: data: \d of 11 files, \d0 MiB/)
   await stage.expectNothingLeft(t)
 })
 

@@ -1,7 +1,8 @@
 /** Notes are text files in a result that say how it differs from what the program left. */
 import { constants, open } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { joinLeftBehind } from '../../core/text/left-behind.ts'
+import { nameOf } from '../archive/byte-names.ts'
 
 /**
  * These two list a result's missing files. The packer (`pack.py`) writes them, or the provider if packing failed. This
@@ -10,8 +11,8 @@ import { joinLeftBehind } from '../../core/text/left-behind.ts'
 export const LOST_NOTE = 'swarm-lost.txt'
 export const LEFT_OUT_NOTE = 'swarm-left-out.txt'
 /**
- * Lists the files of the working directory that `pack.py` could not fit in the result. A program may leave anything
- * there, such as a downloaded dataset, so the result counts as complete without them.
+ * Lists what the result lacks although it counts as complete: sockets and dangling links outside of `$SWARM_OUTPUT`,
+ * and the files there that did not fit, if the job is not strict.
  */
 const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
 /** Lists the uploaded files that the program deleted or renamed. */
@@ -28,6 +29,9 @@ const MAX_LISTED_FILES = 10
 const MAX_REASON_LENGTH = 2000
 /** The read limit for a note. `pack.py` stays below it, but a provider can send anything. */
 const MAX_NOTE_BYTES = 1024 * 1024
+/** The note about deleted files is never cut. This is enough for the longest paths of the largest upload. */
+const MAX_DELETED_BYTES = 128 * 1024 * 1024
+const ESCAPES: Record<string, string> = { '\\': '\\', n: '\n', r: '\r', t: '\t' }
 
 /** A one-line summary of the files missing from a result; '' if there are none. */
 export async function summarizeMissing(folder: string, leftOut: readonly string[]): Promise<string> {
@@ -37,14 +41,30 @@ export async function summarizeMissing(folder: string, leftOut: readonly string[
 
 /** A one-line summary of the working directory's files that the result omits; '' if there are none. */
 export async function summarizeLeftBehind(folder: string): Promise<string> {
-  const lineOf = async (note: string): Promise<string> => summarize((await readNote(folder, note)).split('\n'), note)
-  const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
-  return joinLeftBehind(left, deleted)
+  const left = summarize((await readNote(folder, LEFT_BEHIND_NOTE)).split('\n'), LEFT_BEHIND_NOTE)
+  const deleted = new Set((await readNote(folder, DELETED_NOTE, MAX_DELETED_BYTES)).split('\n'))
+  const tops = [...deleted].filter((path) => !deleted.has(posix.dirname(path)))
+  return joinLeftBehind(left, summarize(tops, DELETED_NOTE))
 }
 
-/** The lines of the note about deleted files. */
+/**
+ * The uploaded files, links and directories that the job deleted, relative to its working directory. A directory comes
+ * before its entries. The paths are the provider's word, and may lead anywhere.
+ */
 export async function readDeleted(folder: string): Promise<string[]> {
-  return (await readNote(folder, DELETED_NOTE)).split('\n').filter((line) => line !== '')
+  // What follows the last line feed is empty, or a part of a path.
+  const lines = (await readNote(folder, DELETED_NOTE, MAX_DELETED_BYTES)).split('\n').slice(0, -1)
+  return lines.filter((line) => line !== '').map(unescapeName)
+}
+
+/** The inverse of `shown` in `result_notes.py`. */
+function unescapeName(line: string): string {
+  const bytes = Buffer.from(line)
+    .toString('latin1')
+    .replaceAll(/\\(x[0-9a-f]{2}|[\\nrt])/g, (_, code: string) => {
+      return ESCAPES[code] ?? String.fromCharCode(Number.parseInt(code.slice(1), 16))
+    })
+  return nameOf(Buffer.from(bytes, 'latin1'))
 }
 
 function summarize(allLines: readonly string[], noteNames: string): string {
@@ -53,10 +73,11 @@ function summarize(allLines: readonly string[], noteNames: string): string {
   return `${lines.slice(0, MAX_LISTED_FILES).join('; ').slice(0, MAX_REASON_LENGTH)}${suffix}`
 }
 
-async function readNote(folder: string, note: string): Promise<string> {
+async function readNote(folder: string, note: string, maxBytes = MAX_NOTE_BYTES): Promise<string> {
   try {
     await using handle = await open(join(folder, note), constants.O_RDONLY | constants.O_NOFOLLOW)
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(MAX_NOTE_BYTES), 0, MAX_NOTE_BYTES, 0)
+    const length = Math.min(maxBytes, (await handle.stat()).size)
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, 0)
     return buffer.toString('utf8', 0, bytesRead)
   } catch {
     return ''

@@ -56,6 +56,8 @@ export interface ResultFolders {
   projectPath?: string | undefined
   /** Whether the files in the job's home directory and in `/tmp` are results too, as with `--in-place`. */
   returnsOutside?: boolean | undefined
+  /** Whether a file that does not fit makes the result incomplete, also outside of `$SWARM_OUTPUT`. @default true */
+  isStrict?: boolean | undefined
 }
 
 /** What a member packs. */
@@ -96,6 +98,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     leavesRayResults: options.leavesRayResults,
     projectPath: options.projectPath,
     returnsOutside: options.returnsOutside,
+    isStrict: options.isStrict,
     withoutWork,
     keepsFiles: options.keepsFiles,
     maxBytes,

@@ -49,6 +49,8 @@ const CACHES = `
 for name in ".cache/pip/a", ".triton/cache/a", ".nv/ComputeCache/a", ".keras/datasets/a", ".vscode-server/bin/a", ".swarm-mounted": write(f"~/{name}")
 for name in "torchinductor_job/a", "ray/session_1/a", "torchelastic_x1/a", ".swarm-debug/a", "swarm-hostfile-abcd_123": write(f"tmp/{name}")
 write("tmp/tmpabcd_123/_remote_module_non_scriptable.py")
+for name in ".config/wandb/settings", ".keras/keras.json", ".python_history", ".netrc", ".local/bin/tool", "env/pyvenv.cfg": write(f"~/{name}")
+for name in "tmpx1_2ab9z.json", "tmpx1_2ab9zwandb-media/a", "tmp.aB3dE6gH9j", "pip-unpack-ab12_x9z/a.whl", "uv-0a1b.lock": write(f"tmp/{name}")
 write("~/build/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55"); write("~/code/__pycache__/a.pyc")
 os.makedirs("tmp/empty/folder"); os.mkfifo("tmp/pipe")
 `
@@ -101,7 +103,7 @@ write("tmp/rows", "newer")`
 test('with --in-place, the home and /tmp return without their caches', (t) => {
   const script = `${CACHES}
 write("~/runs/3/model", "m"); link("3", "~/runs/latest"); link("~/runs/3/model", "~/best"); write("~/.tool/db", "d")
-write("~/output/a", "a"); write("tmp/done", ""); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")
+write("~/output/a", "a"); write("tmp/done", ""); write("tmp/tmp_results/a"); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")
 write("work/ray_results/own", "r")`
   const { files, named } = resultOf(t, script, inPlace)
   delete files['swarm-home/runs/latest/model']
@@ -113,10 +115,16 @@ write("work/ray_results/own", "r")`
     'swarm-home/.tool/db': 'd',
     'swarm-home/output/a': 'a',
     'swarm-tmp/done': '',
+    'swarm-tmp/tmp_results/a': 'x',
     'ray_results/run/b': 'b',
     'program-ray_results/own': 'r',
     'program-swarm-home/own': 'o'
   })
+})
+
+test("where the user's home cannot be mounted, the sandbox's own returns in its place", (t) => {
+  const script = `${CACHES}\nwrite("~/runs/model"); write("~/token"); write("~/t/session/log")`
+  t.deepEqual(resultOf(t, script, () => ({ returnsOutside: true })).files, { 'swarm-home/runs/model': 'x' })
 })
 
 test('the home gets only the room that is left, and the rest is named', (t) => {
@@ -124,14 +132,14 @@ test('the home gets only the room that is left, and the rest is named', (t) => {
   const { files } = resultOf(t, script, (root) => ({ ...inPlace(root), maxBytes: 100_000 }))
   t.is(files['model']?.length, 70_000)
   t.is(files['swarm-tmp/small'], 'x')
-  t.regex(files['swarm-left-behind.txt'] ?? '', /^~\/data: .*result limit/)
+  t.regex(files['swarm-lost.txt'] ?? '', /^~\/data: .*result limit/)
 })
 
-test('in place, a file of the project that does not fit makes the result incomplete', (t) => {
+test('a file that does not fit makes the result of a strict job incomplete', (t) => {
   const script = 'write("work/model", "b" * 200_000)'
   const notesOf = (options: Options) => resultOf(t, script, (root) => ({ ...options(root), maxBytes: 100_000 })).files
-  t.deepEqual(Object.keys(notesOf(inPlace)), ['swarm-lost.txt'])
-  t.deepEqual(Object.keys(notesOf(() => ({}))), ['swarm-left-behind.txt'])
+  t.deepEqual(Object.keys(notesOf(() => ({}))), ['swarm-lost.txt'])
+  t.deepEqual(Object.keys(notesOf(() => ({ isStrict: false }))), ['swarm-left-behind.txt'])
 })
 
 for (const parent of ['tmp', 'ray/home'])

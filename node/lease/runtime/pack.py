@@ -22,7 +22,7 @@ from _swarm_files import changes, image, outside, prepared, ray_copies, ray_resu
 from _swarm_files.aliases import Aliases, is_within  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.restored import Restored  # noqa: E402
-from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, RESTORED, Notes, shown  # noqa: E402
+from _swarm_files.result_notes import LEFT_BEHIND, LOST, RESTORED, Notes, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
 
 ROOT, WORK = os.path.realpath(given["output"]), given["work"]
@@ -31,11 +31,7 @@ WORKDIR = given.get("workdir", "")
 # With `--repository`, the program starts below WORK. What it writes elsewhere in WORK goes into the folder ABOVE.
 SUBDIR, ABOVE = given.get("subdir", ""), "repository"
 HOME, RETURNS_OUTSIDE = given.get("home", ""), given.get("returnsOutside", False)
-# With `--in-place`, the project would lack what is missing of it, so the result is incomplete.
-LOST_IN_PROJECT = LOST if RETURNS_OUTSIDE else LEFT_BEHIND
-# Nobody misses these, so no note names them.
-UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
-notes = Notes()
+notes = Notes(given.get("isStrict", True))
 restored = Restored(os.path.dirname(given["output"]))
 # Names in the archive of the folders that were sent, by path.
 sent_folders = {ROOT: ""}
@@ -195,10 +191,7 @@ def find_changes(folder, walk, is_wanted=lambda path: True):
     def onskip(path, info):
         if not is_wanted(path):
             return
-        if stat.S_ISDIR(info.st_mode) and changes.is_cache(os.path.join(folder, path)):
-            if os.path.basename(path) not in UNNAMED_CACHES:
-                notes.leave_out(path, "a cache", LEFT_BEHIND)
-        else:
+        if not (stat.S_ISDIR(info.st_mode) and changes.is_generated(os.path.join(folder, path))):
             add(path, info)
 
     for found in walk(onerror=lambda error: notes.leave_out(error.filename, error.strerror, LOST), onskip=onskip):
@@ -213,8 +206,7 @@ def find_work():
     try:
         tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
         in_work = split_at_subdir(tops) if SUBDIR else [(WORK, "work", tops)]
-        for path in changes.deleted(WORK, given["sent"]):
-            notes.add(DELETED, shown(os.path.relpath(path, SUBDIR or ".")))
+        notes.put_deleted(os.path.relpath(path, SUBDIR or ".") for path in changes.deleted(WORK, given["sent"], True))
         in_image = [find_in_image()] if WORKDIR else []
         return [*in_work, *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:
@@ -268,7 +260,9 @@ def find_in_image():
         # The layer also has the folders at which Swarm mounts something, and those above its files.
         place = os.path.join(folder, path)
         is_readable = os.path.isdir(place) and os.access(place, os.R_OK)
-        is_own = is_readable and (os.path.ismount(place) or (os.listdir(place) and not changes.is_cache(place)))
+        is_own = is_readable and (os.path.ismount(place) or os.listdir(place))
+        if is_own and changes.is_cache(place) and not changes.is_generated(place) and image.is_result(prefix + path, WORKDIR):
+            notes.leave_out(path, "a cache", LEFT_BEHIND)
         return image.is_result(prefix + path, WORKDIR) and not is_own
 
     return folder, "image", find_changes(folder, lambda **handlers: image.changed(WORKDIR, **handlers), is_wanted)
@@ -315,8 +309,7 @@ def pack_work(out, folder, aside, tops):
         if left.files:
             files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
-            is_project = folder in (WORK, os.path.join(WORK, SUBDIR))
-            notes.add(LOST_IN_PROJECT if is_project else LEFT_BEHIND, f"{shown(label + top)}: {what}{left.reason}")
+            notes.leave_out(label + top, f"{what}{left.reason}", LOST)
 
 
 def changes_meaning(folder, path, taken):
@@ -404,7 +397,7 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
     try:
         pack_ray_results(archive)
     except (TooMuch, OSError) as error:
-        notes.leave_out(f"~/{ray_results.NAME}", str(error))
+        notes.leave_out(f"~/{ray_results.NAME}", str(error), LOST)
     pack_areas(archive, outside_results, outside_problem, "~ and /tmp")
     notes.put(RESTORED, restored.note())
     archive.finish(b"" if given["withoutWork"] else describe_outside())

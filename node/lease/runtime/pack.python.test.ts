@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { zstdCompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { unpackArchive } from '../../files/archive/unpack.ts'
+import { readDeleted, summarizeLeftBehind } from '../../files/transfer/result-notes.ts'
 import { programSource } from './programs.ts'
 
 const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
@@ -49,6 +50,7 @@ os.chdir(out)
   const note = (name: string): string => (names.includes(name) ? read(name).replaceAll(base, '') : '')
   return {
     files: names.filter((name) => !name.startsWith('swarm-')).sort(),
+    dest,
     read,
     timeOf: (name: string): number => lstatSync(join(dest, name)).mtimeMs,
     tarBytes: tar.length,
@@ -194,12 +196,37 @@ test('a program that writes only to its output gets no more than that', async (t
   const model = `${script}; write("model.pt", "m")`
   t.like(await outputOf(t, model, 1e9, 'the disk is full'), {
     files: ['a'],
-    lost: '',
-    leftBehind: '/work: the disk is full\n'
+    lost: '/work: the disk is full\n'
   })
 })
 
-test('where room is short, a download gives way to the model, and nothing is called lost', async (t) => {
+test('every uploaded entry that the program deleted is listed under its exact name', async (t) => {
+  const awkward = [
+    'two\nlines',
+    'back\\n',
+    'back\\x41',
+    'tab\t\x01',
+    'caf\xe9',
+    Array(4).fill('x'.repeat(250)).join('/')
+  ]
+  const script = `
+names = [*${JSON.stringify(awkward)}, "Mu\\udcf1oz", "replaced/a", *(f"many/{n}" for n in range(1500))]
+for name in names: write(f"{sent}/{name}", "")
+write(work + "/replaced", "a file now")`
+  const { dest } = await outputOf(t, script)
+  const parents = [1, 2, 3].map((depth) => Array(depth).fill('x'.repeat(250)).join('/'))
+  const many = Array.from({ length: 1500 }, (_, n) => `many/${n}`)
+  const expected = [...awkward, ...parents, 'Mu\udcf1oz', 'replaced/a', 'many', ...many]
+  t.deepEqual((await readDeleted(dest)).sort(), expected.sort())
+  t.notRegex(await summarizeLeftBehind(dest), /many\//)
+})
+
+test('a file that the program only touched returns with its new time', async (t) => {
+  const { files, timeOf } = await outputOf(t, 'os.utime(work + "/train.py", (0, 1_700_000_000.5))')
+  t.deepEqual([files, timeOf('train.py')], [['train.py'], 1_700_000_000_500])
+})
+
+test('where room is short, a download gives way to the model', async (t) => {
   const { files, read, lost, leftOut, leftBehind } = await outputOf(
     t,
     `
@@ -212,8 +239,8 @@ write("out/model.pt", "m" * 900000)
   )
   t.deepEqual(files, ['data', 'log', 'out'])
   t.is(read('data/part-3').length, 500_000, 'the newest files of the folder come first')
-  t.is(lost + leftOut, '')
-  t.regex(leftBehind, /^data: 3 of 4 files, 1 MiB; the first: .*this provider's result limit is 1 MiB\n$/)
+  t.is(leftBehind + leftOut, '')
+  t.regex(lost, /^data: 3 of 4 files, 1 MiB; the first: .*this provider's result limit is 1 MiB\n$/)
 })
 
 test('a hole takes no room in a result', async (t) => {
@@ -258,8 +285,8 @@ write(work + "/model", "b" * 70_000)
   t.is(read('model').length, 70_000)
   t.is(read('ray_results/run/state'), 'from the project')
   t.is(read('ray_results2/run/state'), 'from home')
-  t.regex(leftBehind, /^ray_results2\/run\/large: /)
-  t.is(lost, '')
+  t.regex(lost, /^ray_results2\/run\/large: /)
+  t.is(leftBehind, '')
 })
 
 test('~/ray_results can stay on the provider, without a note', async (t) => {

@@ -14,21 +14,25 @@ from _swarm_root import ROOT
 # Where the working directory is in every sandbox, what was sent, and the upper layer.
 WORK, SENT, LAYER = f"{ROOT}/work", f"{ROOT}/sent", f"{ROOT}/changes"
 
-# Worth nothing elsewhere. Their programs make them again.
-CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
+# Python's compiled files, and the state of a map's worker.
+_GENERATED = ("__pycache__", ".swarm-map")
+_VIRTUALENV_MARKERS = ("pyvenv.cfg", "conda-meta")
+_CACHES = (".cache", ".ipynb_checkpoints")
 # The sign of a cache, which many programs put into theirs: https://bford.info/cachedir/
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
 _GIT_INDEX = ".git/index"
 
 
-def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None):
+def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, has_caches=False):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out mounts, caches, build products, sockets and deletions, folders, and files that have only got another mode.
+    It leaves out mounts, build products, sockets and deletions, folders, and files that have only got another mode.
+    It enters no folder that `is_generated`, and with `has_caches`, as for a home, none that `is_cache`.
     `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
     of what differs from `sent`, except for deletions. Paths for which `is_skipped` is true are not looked at.
     """
     is_layer = _has_layer(layer)
+    stays = is_cache if has_caches else is_generated
     mounted = volumes.mount_points()
     is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
     # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.
@@ -56,7 +60,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 if before is not None and stat.S_IFMT(before.st_mode) != stat.S_IFMT(info.st_mode):
                     before = None
                 if stat.S_ISDIR(info.st_mode):
-                    if not is_cache(os.path.join(work, path)):
+                    if not stays(os.path.join(work, path)):
                         is_moved = in_layer and is_mounted and _is_moved(os.path.join(work, path), before)
                         folders.append((path + "/", before, in_layer and not is_moved))
                 elif stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
@@ -74,8 +78,8 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 continue
 
 
-def deleted(work=WORK, sent=SENT):
-    """Yields the uploaded paths that are gone. A folder stands for everything in it."""
+def deleted(work=WORK, sent=SENT, is_complete=False):
+    """Yields the uploaded paths that are gone. A folder stands for everything in it, unless `is_complete`."""
     folders = [""]
     shared = volumes.shared_points()
     while folders:
@@ -90,10 +94,16 @@ def deleted(work=WORK, sent=SENT):
                 continue
             now = _lstat(os.path.join(work, folder, entry.name))
             if now is None:
-                if prepared.mark_of(os.path.join(work, folder, entry.name)) != []:
-                    yield folder + entry.name
-            elif stat.S_ISDIR(now.st_mode) and entry.is_dir(follow_symlinks=False):
+                if prepared.mark_of(os.path.join(work, folder, entry.name)) == []:
+                    continue
+                yield folder + entry.name
+            if not entry.is_dir(follow_symlinks=False):
+                continue
+            if now is not None and stat.S_ISDIR(now.st_mode):
                 folders.append(f"{folder}{entry.name}/")
+            elif is_complete:
+                for parent, subfolders, files in os.walk(entry.path):
+                    yield from (os.path.join(parent, name)[len(sent) + 1 :] for name in sorted(subfolders + files))
 
 
 def mark_built():
@@ -103,8 +113,13 @@ def mark_built():
     prepared.record({os.path.join(WORK, path): prepared.mark(info) for path, info in found.items()}, [])
 
 
+def is_generated(folder):
+    """Whether a folder works only on the machine that made it."""
+    return os.path.basename(folder) in _GENERATED or any(os.path.exists(f"{folder}/{name}") for name in _VIRTUALENV_MARKERS)
+
+
 def is_cache(folder):
-    return os.path.basename(folder) in CACHES or _is_tagged(folder)
+    return os.path.basename(folder) in _CACHES or is_generated(folder) or _is_tagged(folder)
 
 
 def _is_only_git_change(work, sent, layer):

@@ -27,21 +27,24 @@ OUTPUT = f"{ROOT}/ray/output"
 
 # Most tools keep compiled code and downloads in `~/.cache`, which `changes.is_cache` knows. These do not.
 _CACHES = {
-    HOME: r"\.(nv|triton|cupy|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models)|local/share/uv)"
-    r"|\.(vscode|cursor)-server|nltk_data|scikit_learn_data",
-    TMP: r"torchinductor_.*|tmp\w{8}/_remote_module_non_scriptable\.py|__autograph_generated_.*|matplotlib-\w{8}"
-    r"|data-gym-cache|node-compile-cache",
+    HOME: r"\.(nv|triton|cupy|tilelang|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models))"
+    r"|\.local/(bin|lib|share/(uv|virtualenv|pipx|mamba))|\.(vscode|cursor)-server|nltk_data|scikit_learn_data",
+    TMP: r"torchinductor_.*|torch_extensions|__autograph_generated_.*|matplotlib-\w{8}|data-gym-cache|(node|v8)-compile-cache.*",
 }
-# What Swarm, Ray and other launchers need while they run.
+# What Swarm, Ray and other tools write unasked: their settings, histories, locks and temporary files.
 _RUNTIME_FILES = {
-    HOME: r"\.swarm-.*|\.ray",
+    HOME: r"\.swarm-.*|\.(ray|config|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
+    r"|\.keras/keras\.json|\.ssh/known_hosts.*|\.local/(state|share/jupyter)",
     TMP: r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|slurm-\w{8}|\.graphviz-plugins"
-    r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|torchelastic_.*|ompi\..*|pymp-.*|hsperfdata_.*|uv-.*\.lock",
+    r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|checkpoint_tmp_[0-9a-f]{32}.*"
+    r"|torchelastic_.*|torch-shm-dir-.*|ompi\..*|pymp-.*|hsperfdata_.*|[^/]*\.lock|libtpu_lockfile|tpu_logs"
+    r"|pip-[a-z-]+-\w{8}|wandb-\d+-.*|(hf_datasets|pytest-of)-.*|joblib_memmapping_folder_.*|dask-scratch-space.*"
+    r"|\.tensorboard-info|\.X11-unix|\.X\d+-lock|\.ses|mat-debug-\d+\.log|tmpxft_.*"
+    # The random names of Python's tempfile, of mktemp and of Rust. A name like tmp_results is the program's own.
+    r"|tmp(?!_[a-z]{7})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}",
 }
 # The default home is `/ray`, which has more of them.
 _OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part)-.*"
-# Tools write their settings unasked, so nobody misses these: hidden files at the top of the home, and a few folders.
-_SETTINGS = r"\.[^/]+|\.(config|ssh|keras|ipython|jupyter|local/(bin|lib|state|share/jupyter))/.*"
 
 _MAX_NAMED = 50
 # Measuring a download of millions of files must not hold up the result.
@@ -62,8 +65,8 @@ class Outside:
         self.folders: dict[str, str] = {}
         for area, path in ((TMP, tmp), (HOME, home or scratch)):
             folder = aliases.resolve(image.real_path(path, (output, work)) if workdir else os.path.realpath(path))
-            if area == HOME and is_in_place:
-                # This is the user's home, also if the job has another `$HOME`.
+            if area == HOME and is_in_place and home and os.path.isdir(f"{self._scratch}/home"):
+                # This is the user's home, also if the job has another `$HOME`. Not every provider can mount it.
                 folder = f"{self._scratch}/home"
             is_returned = any(is_within(folder, other) for other in self._others) or _is_in_workdir(folder, workdir)
             # Without a mount namespace, anything outside of the sandbox's root is the host's.
@@ -93,7 +96,7 @@ class Outside:
         def is_no_result(path: str) -> bool:
             return path in others or ignored.fullmatch(path) is not None or is_skipped(path)
 
-        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result)
+        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result, has_caches=True)
 
     def measure(self, area: str, returned: Collection[str] = ()) -> list[dict[str, Any]]:
         """What a user could miss in an area, see `by_top`. `returned` has the paths that links have put into the result."""
@@ -105,8 +108,7 @@ class Outside:
 
         def files() -> Iterator[tuple[str, os.stat_result]]:
             for path, info in self.written(area, is_skipped=is_skipped):
-                is_setting = area == HOME and re.fullmatch(_SETTINGS, path)
-                if has_content(info) and not is_setting:
+                if has_content(info):
                     tops.add(path.partition("/")[0])
                     yield path, info
 

@@ -1,15 +1,15 @@
 """The notes at the end of a job's result, which name everything that is missing from it.
 
-swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. For
-the working directory there is swarm-left-behind.txt: a program may leave anything there, such as a data set that it has
-fetched. swarm-deleted.txt names the uploaded files that are gone. For swarm-restored.txt, see `restored.py`.
+swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. Both
+fail the run. Outside of `$SWARM_OUTPUT`, swarm-left-behind.txt takes that rest, and also the losses of a job that is not
+strict. swarm-deleted.txt names every uploaded entry that is gone. For swarm-restored.txt, see `restored.py`.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
 DELETED, RESTORED = "swarm-deleted.txt", "swarm-restored.txt"
@@ -19,7 +19,8 @@ _MAX_LINE_BYTES = 780
 
 
 class Notes:
-    def __init__(self) -> None:
+    def __init__(self, is_strict: bool) -> None:
+        self._is_strict = is_strict
         # Whether the working directory is being packed.
         self.is_work = False
         self._lines: dict[str, list[bytes]] = {note: [] for note in _ALL}
@@ -27,7 +28,8 @@ class Notes:
 
     def leave_out(self, name: str, reason: str, note: str = LEFT_OUT) -> None:
         # In the working directory a link to a data set is no result, and neither is a socket.
-        self.add(LEFT_BEHIND if self.is_work else note, f"{shown(name or '$SWARM_OUTPUT')}: {reason}")
+        is_harmless = self.is_work and not (self._is_strict and note == LOST)
+        self.add(LEFT_BEHIND if is_harmless else note, f"{shown(name or '$SWARM_OUTPUT')}: {reason}")
 
     def add(self, note: str, line: str) -> None:
         if len(self._lines[note]) == _MAX_LINES:
@@ -38,11 +40,18 @@ class Notes:
     def put(self, note: str, content: bytes) -> None:
         self._lines[note] = [content]
 
+    def put_deleted(self, paths: Iterable[str]) -> None:
+        """The requester deletes these paths, so the list is never cut, and a backslash is escaped too."""
+        self._lines[DELETED] = [shown(path.replace("\\", "\\\\")).encode() + b"\n" for path in paths]
+
+    @property
+    def deleted_bytes(self) -> int:
+        return sum(map(len, self._lines[DELETED]))
+
     def files(self) -> Iterator[tuple[str, bytes]]:
         """The name and content of each note that says something."""
         for note, lines in self._lines.items():
-            # The summary of a run shows only the first lines, and caches matter least.
-            content = b"".join(sorted(lines, key=lambda line: line.endswith(b": a cache\n")))
+            content = b"".join(lines)
             if self._unnamed[note]:
                 content += b"and %d more\n" % self._unnamed[note]
             if content:

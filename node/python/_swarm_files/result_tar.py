@@ -40,7 +40,8 @@ class ResultTar:
         # Every name in the archive, and whether it is a folder.
         self.names: dict[str, bool] = {}
         # `_bytes` counts what takes room, and `_stream_bytes` holes too.
-        self._entries = self._bytes = self._stream_bytes = 0
+        self._entries = 0
+        self._bytes = self._stream_bytes = notes.deleted_bytes
         # The name and the plain name of each file, by device and inode.
         self._files: dict[tuple[int, int], tuple[str, str]] = {}
         self._area = ""

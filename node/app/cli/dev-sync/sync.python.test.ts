@@ -165,9 +165,9 @@ test('a pull brings remote changes, and spares local edits and excluded places',
   t.is(await here('cat a both gone new/b; ls d'), 'remote mine remote')
   t.deepEqual(await push(sides), ['both'], 'pulled files are not sent back')
   t.is((await pull(sides, { ...ALL, paths: ['typo'] })).failed.length, 1)
-  await there('mkdir .cache more; touch .cache/model more/d')
-  const named = await pull(sides, { ...ALL, paths: ['.cache/model', 'more', 'a'] })
-  t.deepEqual([named.files, named.failed.map(({ path }) => path)], [['more/d'], ['.cache/model']])
+  await there('mkdir __pycache__ more; touch __pycache__/model more/d')
+  const named = await pull(sides, { ...ALL, paths: ['__pycache__/model', 'more', 'a'] })
+  t.deepEqual([named.files, named.failed.map(({ path }) => path)], [['more/d'], ['__pycache__/model']])
 })
 
 test('a pull takes no link that leads to excluded files, or outside through other links', async (t) => {

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { chmod, rm, writeFile } from 'node:fs/promises'
+import { chmod, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PiecePhase } from '../../../../protocol/map/pieces.ts'
@@ -38,7 +38,7 @@ export interface FinalResult {
   /** The result as the worker returned it. */
   answer: Pick<
     DownloadedResult,
-    'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'hasSetup'
+    'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'folders' | 'hasSetup'
   >
 }
 
@@ -118,6 +118,11 @@ export class Collector {
       await this.#retryUntilStored(async () => {
         await this.#outputs.sync()
         await this.#results.written.sync(outcomes.flatMap(({ files }) => files))
+        this.#results.folders.add(
+          outcomes.flatMap(({ owner, exit }, at) =>
+            owner === undefined || exit !== 0 ? [] : [[owner, batch[at]?.answer.folders ?? []] as const]
+          )
+        )
         this.outcomes.save(outcomes)
       })
       await this.#retryUntilStored(async () => await this.#writeResults(async () => await this.#outputs.arrange()))
@@ -170,6 +175,7 @@ export class Collector {
         await this.#writeResults(async () => await this.#outputs.arrange())
         const done = owners.filter(({ piece }) => pieces.phaseOf(piece) === PiecePhase.done)
         await this.#results.arrange(done, this.arriving)
+        await this.#results.folders.create()
         await written.discard(TABLE_FILE)
         await writeTable(this.#folder, this.#list, this.outcomes)
         written.adopt(TABLE_FILE)
@@ -218,21 +224,23 @@ export class Collector {
     owner: string,
     placed: Map<string, string>
   ): Promise<Outcome> {
-    const { piece, exit, tookMs, log, output, outputFile, arrivedFiles } = answer
+    const { piece, exit, tookMs, log, output, outputFile, arrivedFiles, folders = [] } = answer
     const { offset, bytes } =
       outputFile === undefined
         ? this.#outputs.add(output ?? Buffer.alloc(0))
         : await this.#outputs.addLong(createReadStream(outputFile))
-    for (const { path, at, isProgram } of arrivedFiles) {
+    for (const { path, at, mode, mtimeMs } of arrivedFiles) {
       if (placed.has(at)) continue
-      if (isProgram) await chmod(at, 0o755)
+      // Not every file system has modes, or takes a time.
+      await chmod(at, mode).catch(() => {})
+      if (mtimeMs !== undefined) await utimes(at, mtimeMs / 1000, mtimeMs / 1000).catch(() => {})
       // A failed piece's files may be incomplete, so they go to `failed/`.
       placed.set(at, await this.#results.place({ piece, owner }, exit === 0 ? 'files' : 'failed', path, at))
     }
     if (exit !== 0) await this.#recordFailure({ piece, owner }, exit, log)
     if (outputFile !== undefined) await rm(outputFile, { force: true })
     const outcome = { piece, exit, tookMs, tries, provider, offset, bytes, files: [...placed.values()] }
-    return exit === 0 && placed.size === 0 ? outcome : { ...outcome, owner, hasSetup: answer.hasSetup }
+    return exit === 0 && placed.size + folders.length === 0 ? outcome : { ...outcome, owner, hasSetup: answer.hasSetup }
   }
 
   async #recordFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {

@@ -7,6 +7,7 @@ import { WorkloadError } from '../../base/errors.ts'
 import type { MapSetup } from '../setup.ts'
 import { filesInJournal } from './outcomes.ts'
 import { RESULTS_FILE } from './outputs.ts'
+import { PieceFolders } from './piece-folders.ts'
 import { TABLE_FILE, TABLE_START } from './table.ts'
 import { type WrittenFile, WrittenFiles } from '../../base/reruns/written-files.ts'
 
@@ -50,6 +51,7 @@ export class ResultFolder {
    * belongs to a different run. `always`: it may have been edited before it was recorded.
    */
   readonly written: WrittenFiles
+  readonly folders: PieceFolders
   readonly #dir: string
   readonly #folder: string
   /** The file names of each result, keyed by its ID. */
@@ -65,6 +67,7 @@ export class ResultFolder {
     this.#dir = dir
     this.#folder = output
     this.written = new WrittenFiles({ record: join(dir, 'written'), folder: output, earlier })
+    this.folders = new PieceFolders(dir, join(output, 'files'))
   }
 
   /** Warnings about existing files that conflicted with results. */
@@ -146,6 +149,7 @@ export class ResultFolder {
       else if (file.keep === 'once') file.keep = undefined
     }
     for (const owner of this.#names.keys()) if (!retainedOwners.has(owner)) this.#names.delete(owner)
+    await this.folders.retain(owners)
     await written.save()
   }
 

@@ -312,8 +312,6 @@ if __name__ == "__main__":
     if len(sys.argv) > 1:
         SENT = sys.argv[1]
     os.makedirs(ROOT, exist_ok=True)
-    with open(os.path.join(ROOT, "CACHEDIR.TAG"), "w") as tag:
-        tag.write("Signature: 8a477f597d28d172789f06886806bc55\n")
     worker = Worker(make_runner())
     threading.Thread(target=worker.work, daemon=True).start()
     Server(("127.0.0.1", PORT), Door).serve_forever()

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
 from _swarm_files import image, outside
-from _swarm_files.changes import changed, is_cache
+from _swarm_files.changes import changed, is_generated
 from _swarm_files.prepared import mark_of as prepared_mark
 
 LAYER = "/changes"
@@ -51,8 +51,8 @@ class Workspace:
         self._is_setup_in_results = False
         # Folders stay for later pieces, since a loop may have made them before it began. These are no news any more.
         self._folders: set[str] = set()
-        # Each kind of loss is named once, or it would crowd out other warnings.
-        self._has_named_folders = self._has_named_caches = self._has_named_outside = False
+        # A loss is named once, or it would crowd out other warnings.
+        self._has_named_outside = False
         self._pieces = 0
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
@@ -84,7 +84,7 @@ class Workspace:
             path = os.path.join(self._work, name)
             if self._is_input(path) or self._prepared.get(path) == info.st_ctime_ns:
                 continue
-            name = path[len(self._start) + 1 :] if path.startswith(f"{self._start}/") else f"repository/{name}"
+            name = self._name_in_work(path)
             while name in names:
                 name = f"work/{name}"
             names.add(name)
@@ -154,8 +154,8 @@ class Workspace:
                 names.setdefault(path, os.path.relpath(path, self._start))
         return [names[path] for path in inside if path in names]
 
-    def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> list[dict[str, Any]]:
-        """Moves all results into `folder`. Of `open_logs`, it copies what is new. Raises OSError."""
+    def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> dict[str, list[dict[str, Any]]]:
+        """Moves all results into `folder`, and lists their files and folders. Of `open_logs`, it copies what is new. Raises OSError."""
         # A file that a piece has changed is that piece's result.
         self._setup = {path: info for path, info in self._setup.items() if path not in open_logs and self._is_setup(path)}
         written = self.results() if self._is_setup_in_results else self.written()
@@ -164,12 +164,13 @@ class Workspace:
             self._name_left_behind(warnings)
             if len(written) > MAX_FILES:
                 raise OSError(f"it wrote {len(written)} files, and the limit is {MAX_FILES}: pack them into an archive")
+            folders = self._folders_of(written)
             # Links go first, while their targets are still there.
             for name, path, info in sorted(written, key=lambda file: not stat.S_ISLNK(file.info.st_mode)):
                 kept = os.path.join(folder, f"out-{len(files)}")
                 is_log = path in open_logs or path in self._taken
                 if stat.S_ISLNK(info.st_mode) and os.path.isfile(path) and os.access(path, os.W_OK):
-                    shutil.copy(path, kept)
+                    shutil.copy2(path, kept)
                 elif not stat.S_ISREG(info.st_mode):
                     warnings.append(f"{name} is not returned: it is neither a file nor a link to a file of the program")
                     continue
@@ -180,9 +181,9 @@ class Workspace:
                     if not info.st_mode & stat.S_IRUSR:
                         os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
                     stays = path in self._in_image or path in self._setup or prepared_mark(path)
-                    (shutil.copy if stays else shutil.move)(path, kept)
+                    (shutil.copy2 if stays else shutil.move)(path, kept)
                 now = os.stat(kept)
-                files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
+                files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777, "mtimeMs": now.st_mtime_ns // 1000 / 1000})
                 if is_log or path in self._setup:
                     files[-1]["ofWorker"] = True
         finally:
@@ -203,7 +204,21 @@ class Workspace:
                 f"a piece has changed {prepared[0]} of the job's setup, and later pieces of its worker see the change: "
                 "write to another file"
             )
-        return files
+        return {"files": files, "folders": folders}
+
+    def _folders_of(self, written: list[Written]) -> list[dict[str, Any]]:
+        """The empty folders that this piece has made, and the parents of all its results."""
+        paths: dict[str, str] = {}
+        empty = [(f"{name}/", f"{path}/") for name, path in self._new_folders() if _is_empty(path)]
+        for name, path, *_ in [*written, *empty]:
+            while "/" in name:
+                name, path = os.path.dirname(name), os.path.dirname(path)
+                paths[name] = path
+        return [{"path": name, "mtimeMs": os.stat(path).st_mtime_ns // 1000 / 1000} for name, path in paths.items()]
+
+    def _name_in_work(self, path: str) -> str:
+        is_inside = path.startswith(f"{self._start}/")
+        return path[len(self._start) + 1 :] if is_inside else f"repository{path[len(self._work) :]}"
 
     def _name_left_behind(self, warnings: list[str]) -> None:
         if self._workdir and not self._has_named_outside:
@@ -224,17 +239,6 @@ class Workspace:
                 f"files in ~ and /tmp are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
                 "write results to the working directory or to $SWARM_OUTPUT"
             )
-        made = sorted(self._new_folders())
-        empty = [name for name, path in made if not os.path.basename(path).startswith(".") and _is_empty(path)]
-        if empty and not self._has_named_folders:
-            self._has_named_folders = True
-            warnings.append(f"empty directories are not returned, such as {', '.join(empty[:MAX_NAMED])}")
-        caches = [name for name, path in made if is_cache(path) and not path.startswith(f"{self._output}/")]
-        if caches and not self._has_named_caches:
-            self._has_named_caches = True
-            warnings.append(
-                f"caches are not returned, such as {', '.join(caches[:MAX_NAMED])}: write results to another directory"
-            )
 
     def _in_home_and_tmp(self) -> list[str]:
         # In an image, /tmp has files of its own. Outside of a sandbox, both folders are the host's.
@@ -254,13 +258,13 @@ class Workspace:
             places.append((self._workdir, image.LAYER + self._workdir))
         for root, searched in places:
             for parent, folders, _ in os.walk(searched):
-                for folder in [name for name in folders if name not in ("__pycache__", ".swarm-map")]:
+                folders[:] = [name for name in folders if not is_generated(os.path.join(parent, name))]
+                for folder in folders:
                     name = os.path.relpath(os.path.join(parent, folder), searched)
                     path = os.path.join(root, name)
                     if path not in self._folders and not os.path.isdir(self._as_sent(path)) and not prepared_mark(path):
-                        yield f"{name}/", path
+                        yield self._name_in_work(path) if root == self._work else name, path
                     self._folders.add(path)
-                folders[:] = [name for name in folders if not name.startswith(".") and name != "__pycache__"]
 
     def _copy_new_part(self, path: str, info: os.stat_result, kept: str) -> bool:
         inode, start = self._taken.get(path, (0, 0))
@@ -327,7 +331,7 @@ def _is_unchanged(path: str, before: os.stat_result | None) -> bool:
 
 
 def _is_empty(folder: str) -> bool:
-    return not os.path.islink(folder) and os.access(folder, os.R_OK) and not os.listdir(folder)
+    return not (os.path.islink(folder) or os.path.ismount(folder)) and os.access(folder, os.R_OK) and not os.listdir(folder)
 
 
 def _raise(error: OSError) -> None:

@@ -65,9 +65,10 @@ class Runner:
             self._place_inputs(turn)
             status, log = self._execute(turn)
             try:
-                files = self._workspace.collect(folder, self._logs, turn.warnings)
+                collected = self._workspace.collect(folder, self._logs, turn.warnings)
             except OSError as error:
-                status, log, files = status or 1, f"{log}the files of this piece cannot be collected: {error}\n", []
+                status, log = status or 1, f"{log}the files of this piece cannot be collected: {error}\n"
+                collected = {"files": []}
         finally:
             self._workspace.remove_inputs()
             with self._changed:
@@ -75,9 +76,9 @@ class Runner:
                 self._changed.notify_all()
         out = os.path.join(folder, "out")
         size = os.path.getsize(out) if os.path.exists(out) else 0
-        self._has_results = self._has_results or size > 0 or bool(files)
+        self._has_results = self._has_results or size > 0 or bool(collected["files"])
         warnings = turn.warnings[:3]
-        result = {"exit": status, "bytes": size, "files": files, "log": log if status else "", "warnings": warnings}
+        result = {"exit": status, "bytes": size, **collected, "log": log if status else "", "warnings": warnings}
         result["setup"] = status == 0 and self._workspace.note_success()
         # A loop that is still running may hold back results, which only `end` would show.
         return {**result, "loops": self._program is not None and self._program.loops}

@@ -1,5 +1,5 @@
 /** A map returns everything that its pieces produce, and nothing else. */
-import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { basename, join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -148,22 +148,26 @@ test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose n
   t.is(names.map((name) => readFileSync(join(output, 'files', name), 'utf8')).join(''), '1\n2\n2\n3\n4\n5\n')
 })
 
-test('empty folders are named, but not those that were sent, or whose files were returned', async (t) => {
-  const { node, write, begin, ended } = setUp(t)
+test("a piece's empty directories and caches return, and a run that makes none removes them", async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
   node.room = 1
   write({ 'in/a': '', 'in/b': '' })
-  const line = 'mkdir -p full; touch full/{/}; rm {}; if [ {/} = b ]; then mkdir -p plots/b "$SWARM_OUTPUT/logs"; fi'
+  const returned = (): string[] => readdirSync(join(output, 'files'), { recursive: true, encoding: 'utf8' }).sort()
+  const line = 'mkdir -p .cache plots/{/} "$SWARM_OUTPUT/logs"; touch .cache/{/}; rm {}'
   await begin(['in/*'], ['sh', '-c', line])
-  t.like(await ended(), { done: 2, warnings: ['empty directories are not returned, such as logs/, plots/b/'] })
+  t.like(await ended(), { done: 2, warnings: [] })
+  t.deepEqual(returned(), ['.cache', '.cache/a', '.cache/b', 'logs', 'plots', 'plots/a', 'plots/b'])
+  await begin(['in/*'], ['touch', '{/}'])
+  await ended()
+  t.deepEqual(returned(), ['a', 'b'])
 })
 
-test('a cache is named, unless it is in $SWARM_OUTPUT and so returned', async (t) => {
-  const { node, begin, ended } = setUp(t)
-  node.room = 1
-  const line = 'for at in . "$SWARM_OUTPUT/kept"; do mkdir -p "$at/.cache"; touch "$at/.cache/{}.npy"; done'
-  await begin(['1..2'], ['sh', '-c', line])
-  const warnings = ['caches are not returned, such as .cache/: write results to another directory']
-  t.like(await ended(), { done: 2, warnings })
+test("a piece's files and directories keep their times, and its files their modes", async (t) => {
+  const { begin, ended, output } = setUp(t)
+  await begin(['x'], ['sh', '-c', 'mkdir d; touch -d @1700000000.5 d/f; chmod 640 d/f; touch -d @1700000001.25 d'])
+  await ended()
+  t.like(statSync(join(output, 'files/d/f')), { mtimeMs: 1_700_000_000_500, mode: 0o100640 })
+  t.is(statSync(join(output, 'files/d')).mtimeMs, 1_700_000_001_250)
 })
 
 /** Answers each piece with a file that is longer than announced. */
@@ -211,7 +215,7 @@ for folder in ('work', 'sent', 'output', 'kept'): os.mkdir(folder)
 workspace = files.Workspace(*map(os.path.abspath, ('work', 'sent', 'output')))
 def collect(count):
     for number in range(count): open(f'output/{number}', 'w').close()
-    print(len(workspace.collect('kept', [], [])))
+    print(len(workspace.collect('kept', [], [])['files']))
 collect(10_050)
 files.MAX_FILES = 2
 collect(3)

@@ -22,13 +22,19 @@ const ASSIGNMENT_ID = /^\d{1,10}-\d{1,16}$/
 export interface WrittenFile {
   path: string
   bytes: number
-  /** Whether the file is executable. */
-  isProgram: boolean
+  mode: number
+  /** A map keeps the worker that it was submitted with, which may name no time. */
+  mtimeMs?: number
   /**
    * Whether the file belongs to the worker rather than the piece: it was written before the program's loop over
    * `swarm.pieces()`, or is part of an open log. Its content depends on which pieces the worker ran earlier.
    */
   isOfWorker?: boolean
+}
+
+export interface WrittenFolder {
+  path: string
+  mtimeMs: number
 }
 
 /** A piece's result, as a worker reports it. */
@@ -46,6 +52,8 @@ export interface PieceResult {
   /** Its stdout. Undefined if that is so long that it must be downloaded separately. */
   output: Buffer | undefined
   files: WrittenFile[]
+  /** Its empty directories, and the parents of its files. */
+  folders?: WrittenFolder[]
   /** Whether `files` includes those that the program wrote before its loop over `swarm.pieces()`. */
   hasSetup?: boolean
 }
@@ -141,6 +149,7 @@ export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState 
       outputBytes,
       output,
       files: (Array.isArray(result['files']) ? result['files'] : []).map(fileIn),
+      ...(Array.isArray(result['folders']) && { folders: result['folders'].map(folderIn) }),
       ...(result['setup'] === true ? { hasSetup: true } : {})
     }
   })
@@ -150,13 +159,32 @@ export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState 
   return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings, loops }
 }
 
-function fileIn({ path, bytes, mode, ofWorker }: Record<string, unknown>): WrittenFile {
+function fileIn({ path, bytes, mode, mtimeMs, ofWorker }: Record<string, unknown>): WrittenFile {
+  return {
+    path: pathIn(path),
+    bytes: numberIn(bytes),
+    // As in the result of a job, the user can read it, and nobody else can write to it.
+    mode: (numberIn(mode ?? 0o644) & 0o755) | 0o400,
+    ...(mtimeMs !== undefined && { mtimeMs: timeIn(mtimeMs) }),
+    ...(ofWorker === true && { isOfWorker: true })
+  }
+}
+
+function folderIn({ path, mtimeMs }: Record<string, unknown>): WrittenFolder {
+  return { path: pathIn(path), mtimeMs: timeIn(mtimeMs) }
+}
+
+function pathIn(path: unknown): string {
   // Escape a name that is not valid UTF-8, or it would lose bytes and could overwrite another file.
   const name = String(path).isWellFormed() ? String(path) : percentEncodePath(String(path))
   const problem = pathProblem(name)
   if (problem !== undefined) throw new Error(`the worker sent a file with an invalid name: ${problem}`)
-  const file = { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }
-  return ofWorker === true ? { ...file, isOfWorker: true } : file
+  return name
+}
+
+function timeIn(ms: unknown): number {
+  if (typeof ms !== 'number') throw new Error('the worker sent an invalid time')
+  return Math.max(0, ms)
 }
 
 function numberIn(value: unknown): number {
