@@ -27,7 +27,9 @@ export async function entriesBelow(folder: string): Promise<Entry[]> {
     for (const name of await readdir(bytesOf(join(folder, parent)), 'buffer')) {
       const path = join(parent, nameOf(name))
       const entry = await entryAt(join(folder, path))
-      entries.push({ ...entry, path })
+      // Only here do directories need their modes, and links their times. An upload's ID covers all of its fields.
+      const info = entry.type === 'file' ? undefined : await lstat(bytesOf(entry.path))
+      entries.push({ ...entry, ...(info && { mode: info.mode & 0o777, mtimeMs: info.mtimeMs }), path })
       if (entry.type === 'folder') queue.push(path)
     }
   return entries

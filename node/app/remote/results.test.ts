@@ -1,10 +1,13 @@
+import { spawnSync } from 'node:child_process'
 import {
   createReadStream,
   globSync,
+  lutimesSync,
   mkdirSync,
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
   utimesSync
 } from 'node:fs'
@@ -84,4 +87,20 @@ test('a result that is written again with the same content gets no backup', asyn
   await host.download()
   t.deepEqual(read('map/*'), ['new', 'same'])
   t.deepEqual(read('map.earlier-*/*'), ['old'])
+})
+
+test('a download keeps times, modes, links and empty directories, and clears up after a killed one', async (t) => {
+  const { dir, host } = await laptop(t)
+  host.write({ a: 'text' })
+  mkdirSync(join(host.folder, 'private/empty'), { recursive: true, mode: 0o700 })
+  symlinkSync('../a', join(host.folder, 'private/link'))
+  for (const name of ['a', 'private', 'private/empty', 'private/link']) lutimesSync(join(host.folder, name), 1000, 1000)
+  const local = join(dir, 'swarm-results/map')
+  mkdirSync(local, { recursive: true })
+  writeFileSync(join(local, `.swarm-partial-${spawnSync('true').pid}-0`), 'half')
+  await host.download()
+  t.deepEqual(
+    (await entriesBelow(local)).filter(({ path }) => path !== '.gitignore'),
+    await entriesBelow(host.folder)
+  )
 })

@@ -3,6 +3,7 @@ import { hash, randomUUID } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
+import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
@@ -84,7 +85,7 @@ export class Results {
   async #copy(hostPath: string, folder: string, entries: Entry[], earlier: EarlierResults[]): Promise<void> {
     if (entries.length === 0) return
     await excludeFromUploads(folder, resolve('.'))
-    await mkdir(folder, { recursive: true })
+    await makeFolder(folder)
     const top = await realpath(folder)
     const manifestName = `${idOf(top)}.files`
     const read = async (path: string) => await this.#link.read('GET', withArgument('/file', join(hostPath, path)))

@@ -21,7 +21,7 @@ export const WINDOW_BYTES = 16 << 20
 export const SESSION_OPTIONS = { maxSessionMemory: 1024, settings: { initialWindowSize: WINDOW_BYTES } }
 
 export type Entry =
-  | { type: 'folder'; path: string; mtimeMs?: number }
+  | { type: 'folder'; path: string; mode?: number; mtimeMs?: number }
   | { type: 'link'; path: string; target: string; mtimeMs?: number }
   | { type: 'file'; path: string; sizeBytes: number; mode: number; mtimeMs: number; sha256?: string }
 export type FileEntry = Extract<Entry, { type: 'file' }>
@@ -70,7 +70,7 @@ export interface Collected {
 /** Requests that start a job or workload. */
 export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps)$/
 
-const PARALLEL_FILES = 32
+export const PARALLEL_FILES = 32
 
 /**
  * Transfers several files at a time, so that small ones do not cost a round trip each. A file that fails does not keep

@@ -8,9 +8,10 @@ import { dirname, join } from 'node:path'
 import pMap from 'p-map'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
+import { isAlive } from '../../core/disk/file-lock.ts'
 import { syncAll } from '../../core/disk/sync.ts'
 import { bytesOf } from '../archive/byte-names.ts'
-import { hasLinkAbove, isExecutable, statOf } from './disk.ts'
+import { hasLinkAbove, isExecutable, namesIn, statOf } from './disk.ts'
 
 /** What a real, absolute path is to hold. `nothing` removes a file, a link or an empty directory. */
 export type Write = { path: string; mtimeMs?: number | undefined } & (
@@ -82,7 +83,7 @@ export async function writeTree<W extends Write>(
   const makeFolder = (path: string, mode = 0o777): void => {
     if (!existing.has(path) && statOf(path)?.isDirectory() !== true) {
       makeFolder(dirname(path))
-      fs.mkdirSync(bytesOf(path), mode | 0o700)
+      fs.mkdirSync(bytesOf(path), (mode & 0o777) | 0o700)
       changedFolders.add(dirname(path))
     }
     existing.add(path)
@@ -122,7 +123,19 @@ export async function writeTree<W extends Write>(
 }
 
 function besideOf(path: string): string {
-  return join(dirname(path), `.swarm-partial-${randomUUID()}`)
+  return stagingPathIn(dirname(path))
+}
+
+export function stagingPathIn(folder: string): string {
+  return join(folder, `.swarm-partial-${process.pid}-${randomUUID()}`)
+}
+
+/** Removes the files that a killed process has staged in this directory. */
+export function removeAbandoned(folder: string): void {
+  for (const name of namesIn(folder)) {
+    const [, pid] = /^\.swarm-partial-(\d+)-/.exec(name) ?? []
+    if (pid !== undefined && !isAlive(Number(pid))) fs.rmSync(bytesOf(join(folder, name)), { force: true })
+  }
 }
 
 /**

@@ -8,7 +8,7 @@ import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { ResumableDownload, type StartSending } from './incoming.ts'
 import { moveInto } from './move.ts'
-import { resolveLinkWithin } from './links.ts'
+import { resolveLinkWithin } from '../../../files/tree/links.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 
 /** The name of the top-level entry in the tar stream. */
@@ -83,7 +83,7 @@ export async function download(start: StartSending, options: DownloadOptions): P
         skipped.push(
           `"${shownName(path)}": it points outside the copied directory, or in a loop, to ${shownName(link.target)}`
         )
-    await moveInto(stagingDir, ROOT_ENTRY, parent, targetName)
+    await moveInto(join(stagingDir, ROOT_ENTRY), parent, targetName)
     const { entries, unpackedBytes, leftOut } = scan.contents
     const files = entries.filter(({ type }) => type !== 'folder').length - skipped.length
     const leftOutNotes = [...leftOut, ...writer.leftOut].map((note) => note.replace(`"${ROOT_ENTRY}/`, '"'))

@@ -17,7 +17,7 @@ import type { Repository } from '../../../files/archive/upload-root.ts'
 
 /** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
 const TEMP_FILE_PATTERN =
-  /(^|\/)(\.[^/]*\.sw[a-px]|#[^/]*#|(\.#|\.~|\.goutputstream-|\.swarm-(dev|copy)-)[^/]*|[^/]*(~|___jb_(tmp|old)___|\.kate-swp|\.crswap)|\.DS_Store|__pycache__)(\/|$)/
+  /(^|\/)(\.[^/]*\.sw[a-px]|#[^/]*#|(\.#|\.~|\.goutputstream-|\.swarm-(dev|copy|partial)-)[^/]*|[^/]*(~|___jb_(tmp|old)___|\.kate-swp|\.crswap)|\.DS_Store|__pycache__)(\/|$)/
 /**
  * The coarsest timestamp resolution of any file system (FAT). Within it, a file can change again and keep its
  * timestamp.

@@ -2,20 +2,22 @@
  * Downloads the changes made inside a `swarm dev` session into the working directory, on the user's request. A file's
  * version is `f` (or `x` if executable) plus its hash, or `l` plus a symlink's target.
  */
-import { randomUUID } from 'node:crypto'
-import { chmod, mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { createWriteStream } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { bytesOf, pathIn } from '../../../files/archive/byte-names.ts'
 import { isCredentialPath } from '../../../files/archive/credentials.ts'
 import { IGNORE_FILES } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
 import { pathProblem, targetProblem } from '../../../files/archive/names.ts'
+import { statOf } from '../../../files/tree/disk.ts'
+import { resolveLinkWithin } from '../../../files/tree/links.ts'
+import { createFile, type Write, writeTree } from '../../../files/tree/writer.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { isTemporary, type LocalTree } from './local-tree.ts'
 import type { RemoteTree } from './remote-tree.ts'
 import { formatPathList, type SyncContext } from './push.ts'
 import { ABSENT_VERSION, DIRECTORY_VERSION, lstatIfExists, isFileVersion, versionOf } from './version.ts'
-import { resolveLinkWithin } from '../copy/links.ts'
 
 export interface PullRequest {
   /** Relative to the working directory. If empty, pulls everything. */
@@ -37,6 +39,8 @@ interface Change {
   version: string
   sizeBytes: number
 }
+
+type ChangeWrite = Write & { change: Change }
 
 export async function pull(context: SyncContext, { paths, dryRun }: PullRequest): Promise<PullResult> {
   const { tree, baseline, remote } = context
@@ -63,6 +67,7 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
   const links = new Map<string, string>()
   for (const [index, path] of [...sizes.keys()].entries())
     if (versions[index]?.startsWith('l')) links.set(path, versions[index].slice(1))
+  const writes: ChangeWrite[] = []
   for (const [index, [path, sizeBytes]] of [...sizes].entries()) {
     const version = versions[index] ?? ABSENT_VERSION
     if (version === ABSENT_VERSION || baseline.possible(path).includes(version)) continue
@@ -72,10 +77,25 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
       if (IGNORE_FILES.includes(basename(path).toLowerCase()) && !paths.includes(path))
         throw new Error('it decides what is uploaded, so it is pulled only by name')
       await checkLink(tree, path, links)
-      if (!dryRun) await fetchChange(context, { path, version, sizeBytes })
-      result.files.push(path)
+      if (dryRun) result.files.push(path)
+      else writes.push(writeOf(context, { path, version, sizeBytes }))
     } catch (error) {
       failed.push({ path, reason: (error as Error).message })
+    }
+  }
+  const makeWay = async ({ path, change }: ChangeWrite): Promise<void> => {
+    if (!baseline.isAtVersion(change.path, await versionOf(bytesOf(path))))
+      throw new Error('the local file has changes that are not synced')
+  }
+  const errors = await writeTree(writes, { makeWay }).finally(() => (tree.needsScan ||= writes.length > 0))
+  for (const write of writes) {
+    const { path, version } = write.change
+    for (let parent = dirname(path); parent !== '.'; parent = dirname(parent))
+      if (statOf(join(tree.dir, parent))?.isDirectory() === true) baseline.confirm(parent, DIRECTORY_VERSION)
+    if (errors.has(write)) failed.push({ path, reason: (errors.get(write) as Error).message })
+    else {
+      baseline.confirm(path, version)
+      result.files.push(path)
     }
   }
   await baseline.save()
@@ -131,7 +151,7 @@ function checkPullSize(files: Array<[string, number]>): void {
   throw new Error(`the changes exceed ${formatMib(maxBytes)} (${largest}); name the paths that you want`)
 }
 
-async function fetchChange({ tree, baseline, remote }: SyncContext, change: Change): Promise<void> {
+function writeOf({ tree, baseline, remote }: SyncContext, change: Change): ChangeWrite {
   const { path, version } = change
   const isLink = version.startsWith('l')
   if (!isLink && !isFileVersion(version)) throw new Error('it cannot be read')
@@ -139,27 +159,14 @@ async function fetchChange({ tree, baseline, remote }: SyncContext, change: Chan
     if (lstatIfExists(pathIn(tree.dir, parent)) !== undefined && !baseline.isAtVersion(parent, DIRECTORY_VERSION))
       throw new Error(`${parent} is not a synced directory here`)
     else if (lstatIfExists(pathIn(tree.dir, parent))?.isSymbolicLink()) throw new Error(`${parent} is a symlink here`)
-  await mkdir(pathIn(tree.dir, dirname(path)), { recursive: true })
-  for (let parent = dirname(path); parent !== '.'; parent = dirname(parent)) baseline.confirm(parent, DIRECTORY_VERSION)
-  const target = pathIn(tree.dir, path)
-  const tempPath = pathIn(tree.dir, join(dirname(path), `.swarm-dev-${randomUUID()}`))
-  try {
-    if (isLink) await symlink(bytesOf(version.slice(1)), tempPath)
-    else {
-      await writeFile(tempPath, remoteBlocks(remote, change), { flag: 'wx', flush: true })
-      const existing = lstatIfExists(target)
-      const mode = Number((existing?.isFile() ? existing : lstatIfExists(tempPath))?.mode) & 0o666
-      await chmod(tempPath, version.startsWith('x') ? mode | ((mode & 0o444) >> 2) : mode)
-    }
-    if ((await versionOf(tempPath)) !== version) throw new Error('it changed while it was downloaded')
-    if (!baseline.isAtVersion(path, await versionOf(target)))
-      throw new Error('the local file has changes that are not synced')
-    await rename(tempPath, target)
-    baseline.confirm(path, version)
-  } finally {
-    tree.needsScan = true
-    await rm(tempPath, { force: true })
+  const target = join(tree.dir, path)
+  if (isLink) return { path: target, change, type: 'link', target: version.slice(1) }
+  const create = async (staged: string): Promise<void> => {
+    const fd = createFile(staged, version.startsWith('x') ? 0o777 : 0o666, statOf(target))
+    await pipeline(remoteBlocks(remote, change), createWriteStream('', { fd }))
+    if ((await versionOf(bytesOf(staged))) !== version) throw new Error('it changed while it was downloaded')
   }
+  return { path: target, change, type: 'file', create }
 }
 
 async function* remoteBlocks(remote: RemoteTree, { path, sizeBytes }: Change): AsyncGenerator<Buffer> {

@@ -3,12 +3,12 @@
  * unchanged are ever deleted. Any other file that is in the way is moved to a backup directory.
  */
 import { appendFileSync, existsSync, lstatSync, readFileSync } from 'node:fs'
-import { rename, rm, rmdir, writeFile } from 'node:fs/promises'
+import { rm, rmdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
+import { Backups } from '../../../files/tree/backups.ts'
 
 export interface WrittenFile {
   /** Its size and modification time. */
@@ -38,10 +38,11 @@ export class WrittenFiles {
   /** Whether a manifest exists. False before the first run, and for results that were never recorded. */
   readonly isRecorded: boolean
   readonly #paths: ResultPaths
-  #backupDir: string | undefined
+  readonly #backups: Backups
 
   constructor(resultPaths: ResultPaths) {
     this.#paths = resultPaths
+    this.#backups = new Backups(resultPaths.folder, resultPaths.earlier)
     this.isRecorded = existsSync(resultPaths.record)
     for (const line of this.isRecorded ? readFileSync(resultPaths.record, 'utf8').split('\n') : [])
       try {
@@ -53,8 +54,7 @@ export class WrittenFiles {
 
   /** A warning for the user, if files were moved. */
   get warnings(): string[] {
-    if (this.#backupDir === undefined) return []
-    return [`earlier or edited results in ${this.#paths.folder} were moved to ${this.#backupDir}`]
+    return this.#backups.warnings
   }
 
   pathOf(name: string): string {
@@ -117,11 +117,7 @@ export class WrittenFiles {
 
   /** Moves a file or directory to the backup directory, if it exists. */
   async moveToBackup(name: string): Promise<void> {
-    if (stampOf(this.pathOf(name)) !== undefined) {
-      this.#backupDir ??= await createNumberedDir(this.#paths.earlier)
-      await makeFolder(dirname(join(this.#backupDir, name)))
-      await rename(this.pathOf(name), join(this.#backupDir, name))
-    }
+    if (stampOf(this.pathOf(name)) !== undefined) await this.#backups.take(name)
     await this.forget(name)
   }
 
@@ -138,17 +134,6 @@ export class WrittenFiles {
   async save(): Promise<void> {
     await makeFolder(dirname(this.#paths.record), 0o700)
     await replaceFile(this.#paths.record, [...this.files].map((entry) => JSON.stringify(entry)).join('\n'))
-  }
-}
-
-/** Creates the first of `PREFIX-1`, `PREFIX-2` and so on that does not exist. Git and uploads ignore it. */
-async function createNumberedDir(prefix: string): Promise<string> {
-  for (let number = 1; ; number++) {
-    const folder = `${prefix}-${number}`
-    if (existsSync(folder)) continue
-    await makeFolder(folder)
-    await writeFile(join(folder, '.gitignore'), RESULT_MARK)
-    return folder
   }
 }
 

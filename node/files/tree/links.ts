@@ -1,6 +1,6 @@
 /** Resolves a symlink from a provider against the user's local files, whose own symlinks may point anywhere. */
 import { readlink } from 'node:fs/promises'
-import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
+import { nameOf, pathIn } from '../archive/byte-names.ts'
 
 /** The same limit as in Linux. */
 const MAX_LINKS = 40
