@@ -104,7 +104,7 @@ export class Download {
     try {
       for (const batch of batches.size === 0 ? [[]] : batches.values()) {
         const writes = [...folders, ...batch].map((entry) => this.#writeOf(entry))
-        errors.push(...(await writeTree(writes, options)).values().take(1))
+        for (const error of (await writeTree(writes, options)).values()) errors.push(error)
       }
     } finally {
       clearInterval(progress)
