@@ -32,6 +32,8 @@ class Demand:
     origin: str
     # Only a package from git, a URL or a path meets it.
     is_direct: bool = False
+    # It is only reported if it is not met.
+    is_advisory: bool = False
 
     @property
     def name(self) -> str:
@@ -76,7 +78,8 @@ class Check:
         self.declared = declared
         self.python = python
         self.overridden = set(declared.get("overridden", []))
-        self.unchecked: list[str] = []
+        self.local_versions = declared.get("local", {}).get("versions", {})
+        self.notes: list[str] = []
         self.project = next((each for each, url in python.direct() if url == Path.cwd().as_uri()), None)
 
     def differences(self) -> list[str]:
@@ -86,9 +89,18 @@ class Check:
             demands += [each for each in constraints if each.name in required]
         unmet: dict[str, list[Demand]] = {}
         for demand in [*demands, *self.missed_alternatives(), *self.missing_unnamed(demands)]:
-            if not self.is_met(demand):
+            if not self.is_met(demand) and not self.is_as_local(demand.name):
                 unmet.setdefault(demand.name, []).append(demand)
-        return [*(self.describe(name, each) for name, each in unmet.items()), *dict.fromkeys(self.unchecked)]
+        differences: list[str] = []
+        for name, each in unmet.items():
+            is_advisory = all(demand.is_advisory for demand in each)
+            (self.notes if is_advisory else differences).append(self.describe(name, each))
+        return differences
+
+    def is_as_local(self, name: str) -> bool:
+        package = self.python.find(name)
+        version = "" if package is None else header(package, "Version").partition("+")[0]
+        return bool(self.local_versions.get(name) == version)
 
     def parsed(self, lines: Iterable[str], origin: str, extras: Iterable[str] = ("",)) -> Iterator[Requirement]:
         """The requirements that apply to this machine."""
@@ -98,12 +110,12 @@ class Check:
                 if any(self.python.applies(requirement, extra) for extra in extras):
                     yield requirement
             except (InvalidRequirement, ValueError):
-                self.unchecked.append(f"{line.partition('@')[0]} ({origin}) could not be checked: it is not valid")
+                self.notes.append(f"{line.partition('@')[0]} ({origin}) could not be checked: it is not valid")
 
     def listed(self, kind: str) -> Iterator[Demand]:
         for file in self.declared.get("files", []):
             for requirement in self.parsed(file.get(kind, []), file["from"]):
-                yield Demand(requirement, file["from"], is_direct=kind in ("direct", "unnamed"))
+                yield Demand(requirement, file["from"], kind in ("direct", "unnamed"), file.get("isAdvisory", False))
 
     def missed_alternatives(self) -> Iterator[Demand]:
         for file in self.declared.get("files", []):
@@ -118,7 +130,7 @@ class Check:
         if computed is None:
             return []
         if self.project is None:
-            self.unchecked.append(f"{computed['from']} could not be checked: the project itself is not installed")
+            self.notes.append(f"{computed['from']} could not be checked: the project itself is not installed")
             return []
         found = self.parsed(self.project.requires or [], computed["from"], ["", *computed["extras"]])
         demands = [Demand(each, computed["from"], is_direct=each.url is not None) for each in found]
@@ -135,7 +147,8 @@ class Check:
                 seen.add((demand.name, extra))
                 origin = f"{demand.name}[{extra}] in {demand.origin}"
                 lines = [line for line in package.requires or [] if "extra" in line.partition(";")[2]]
-                found = [Demand(each, origin) for each in self.parsed(lines, origin, [extra])]
+                required = self.parsed(lines, origin, [extra])
+                found = [Demand(each, origin, is_advisory=demand.is_advisory) for each in required]
                 demands += [each for each in found if each.name not in self.overridden]
         return demands
 
@@ -186,6 +199,7 @@ def main() -> None:
     python = JobPython()
     check = Check(declared, python)
     findings = {"differences": check.differences(), "python": python.version, "hasProject": check.project is not None}
+    findings["notes"] = list(dict.fromkeys(check.notes))
     if check.project is not None and "computed" in declared:
         findings["requiresPython"] = check.project.metadata["Requires-Python"] or ""
     json.dump(findings, sys.stdout)

@@ -1,4 +1,5 @@
 /** Each way in which a project declares its environment, with something that a job does not get. */
+import { venvFiles } from '../../node/lease/environment/project/local/_environment.ts'
 import type { Package } from '../local/_wheels.ts'
 import type { Work } from './_workloads.ts'
 
@@ -49,6 +50,10 @@ const TABLE = {
     files: PINNED,
     fields: { setup: 'pip install --quiet tiny_dep==2.0' },
     differences: [/^tiny-dep 2\.0 instead of tiny-dep==1\.0 \(requirements\.txt\)$/]
+  },
+  'a version that the local environment has too': {
+    files: { 'requirements.txt': 'tiny_dep==1.5\n', ...venvFiles('.venv', [{ name: 'tiny_dep', version: '1.0' }]) },
+    differences: []
   },
   'a version of --with': { files: PINNED, fields: { with: 'tiny_dep==2.0' }, differences: [] }
 } satisfies Record<string, Declaration>

@@ -3,7 +3,7 @@
  * `TEST_ROWS='map|trial'` runs only the rows whose titles match.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import ava from 'ava'
 import { responseJson } from '../../node/app/http/client.ts'
@@ -92,9 +92,11 @@ function titleOf({ workload, sandbox, declaration, isStrict }: Row): string {
 async function start(row: Row): Promise<void> {
   const { files, fields } = DECLARATIONS[row.declaration]
   const folder = network.folderOf(row.name)
-  mkdirSync(folder, { recursive: true })
   const program = { 'main.py': 'import tiny_dep\nprint("the program runs")\n', piece: '' }
-  for (const [name, text] of Object.entries({ ...program, ...files })) writeFileSync(join(folder, name), text)
+  for (const [name, text] of Object.entries({ ...program, ...files })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
   const strict = !row.isStrict && { strict: false }
   await network.start(row, { name: row.name, command: 'python main.py', fields: { ray: 'none', ...fields, ...strict } })
 }

@@ -97,10 +97,11 @@ it(`${NEEDS} the program and Ray's workers on both members have the same activat
   t.regex(stderr, /packages +packages of conda-forge instead of defaults/)
 })
 
-it(`${NEEDS} a file without a solution gets its wheels, and the summary says so`, async (t) => {
+it(`${NEEDS} with --no-strict, a file without a solution gets its wheels, and the summary says so`, async (t) => {
   const { code, stdout, stderr } = await run(
     'dependencies: [tiny]',
     'import tiny; print("value", tiny.value)',
+    '--no-strict',
     '--nodes',
     '2',
     '--ray',
@@ -146,7 +147,7 @@ for script in ${JSON.stringify(scripts)}:
 })
 
 it(`${NEEDS} --json names a fallback to wheels that precedes the submission`, async (t) => {
-  const { stdout } = await run('dependencies: ["bioconda::samtools"]', '', '--ray', 'none', '--json')
+  const { stdout } = await run('dependencies: ["bioconda::samtools"]', '', '--ray', 'none', '--no-strict', '--json')
   t.regex(stdout, /wheels instead of the conda environment/)
 })
 

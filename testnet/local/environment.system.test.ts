@@ -254,7 +254,7 @@ def build_editable(folder, config_settings=None, metadata_directory=None):
     return "mine-3-py3-none-any.whl"
 `
 
-it(`${NEEDS} the project is installed on every member, its build leaves no results, and a failed build is a notice`, async (t) => {
+it(`${NEEDS} the project is installed on every member, its build leaves no results, and a failed build stops the job`, async (t) => {
   const dir = stage.folder(`import importlib.metadata, subprocess, ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
 subprocess.run("my-script", check=True)
@@ -280,10 +280,10 @@ for node in ray.nodes():
     ['rewritten.txt']
   )
   const broken = await start(stage.output(), '--ray', 'none', '-e', 'BREAK=1', '--', 'python', '-c', 'pass')
-  t.is(broken.code, 0, broken.stderr)
+  t.is(broken.code, 122, broken.stderr)
   t.regex(broken.stdout + broken.stderr, /the project itself is not installed[^]*no compiler/)
   for (const flags of [[], ['--per-node']]) {
-    const words = ['--nodes', '2', '--ray', 'none', '-e', 'ONLY_LEAD=1', '--json', ...flags]
+    const words = ['--nodes', '2', '--ray', 'none', '-e', 'ONLY_LEAD=1', '--no-strict', '--json', ...flags]
     const partly = await start(stage.output(), ...words, '--', 'python', '-c', 'pass')
     const { result } = JSON.parse(partly.stdout) as { result: { job: string; log: string } }
     t.regex(readFileSync(result.log, 'utf8'), /no linker/)

@@ -59,8 +59,8 @@ async function run(flags: string[] = [], program = PROGRAM, requirements = 'tiny
   return { ...ended, log: () => readFileSync(join(output, 'log.txt'), 'utf8') }
 }
 
-it(`${NEEDS} a job gets the packages of its folder as far as they can be had, and its log says what differs`, async (t) => {
-  const ended = await run(['--json'])
+it(`${NEEDS} with --no-strict, a job gets the packages of its folder as far as they can be had, and its log says what differs`, async (t) => {
+  const ended = await run(['--json', '--no-strict'])
   t.is(ended.code, 0, ended.stderr)
   const packageChanges = [
     'tiny-dep 1.2 instead of tiny-dep==1.1 (requirements.txt)',

@@ -107,8 +107,8 @@ it(`${NEEDS} under --ray none, a program starts the Ray that it declares, with a
   expectLines(t, printed, [`versions: ${newest} ${newest}`, 'auth: token'])
 })
 
-it(`${NEEDS} a release that the index lacks gives the provider's Ray, and a reported difference`, async (t) => {
-  const printed = await run(t, TASKS, 'ray==2.53.0', [])
+it(`${NEEDS} with --no-strict, a release that the index lacks gives the provider's Ray, and a reported difference`, async (t) => {
+  const printed = await run(t, TASKS, 'ray==2.53.0', ['--no-strict'])
   expectLines(t, printed, [`versions: ${RAY_VERSION} ${RAY_VERSION}`])
   t.regex(printed, /^packages +ray .*2\.53\.0/m)
 })

@@ -100,7 +100,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   if (isConnectivityFailure(outcome))
     return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`
   if (code === ReasonCode.strict)
-    return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
+    return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, choose a version with --with, --python or --ray, or use your own environment with --requirements local. --no-strict runs it anyway`
   if (code === ReasonCode.background) return `the program exited with 0${onProvider}, but ${plain(detail)}`
   if (code === ReasonCode.setupScript) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''

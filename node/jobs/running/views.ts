@@ -162,18 +162,20 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
 }
 
 /**
- * The differences that providers do not report: those from the user's own environment, and, for a job that sent no
+ * The differences that providers do not report: those that were known at the submission, and, for a job that sent no
  * declarations, those that follow from its plan.
  */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
-  const known = [...(record?.localChanges ?? []), ...concessionChanges(job)]
-  if (record?.isDeclared === true) return known.length === 0 ? undefined : known
+  const isChecked = record?.isDeclared === true
   const changes = [
-    ...known,
+    ...(record?.localChanges ?? []),
+    ...concessionChanges(job),
     (job.lostConda ?? record?.lostConda) && LOST_CONDA,
     ...(record?.packageChanges ?? []),
-    job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
-    pythonChange(job)
+    !isChecked &&
+      job.lostPackages !== undefined &&
+      `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
+    !isChecked && pythonChange(job)
   ].filter((change) => typeof change === 'string')
   return changes.length === 0 ? undefined : changes
 }

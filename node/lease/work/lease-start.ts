@@ -148,7 +148,7 @@ export class LeaseStart {
   }
 
   /**
-   * Compares the installed packages with those that the project declares. With `--strict`, any difference fails the job
+   * Compares the installed packages with those that the project declares. Any difference fails a strict job
    * here, before it is started and billed.
    */
   async #checkPackages(): Promise<void> {

@@ -170,9 +170,9 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
   )
-  const check = new LeaseCheck({ ...context, preparation, program, jobApi, network })
-  preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   const project = new LeaseProject({ ...context, preparation, jobApi, network })
+  const check = new LeaseCheck({ ...context, preparation, project, program, jobApi, network })
+  preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   preparation.add('project', project)
   preparation.add('aliases', aliasesStep(preparation, context.root))
   // The program and the other members get datasets through the job API.

@@ -17,7 +17,7 @@ HOOKS = "import sys; sys.version_info >= (3, 7) and __import__('_swarm_hooks')"
 
 
 def join_cluster(job: Json, result: Json) -> None:
-    """Adds what the user has to know to the `changes` and `notes` of `result`."""
+    """Adds what the user has to know to the `differences` and `notes` of `result`."""
     minor, packages = subprocess.check_output([PYTHON, "-E", "-c", PROBE], cwd="/", text=True).split()
     managed = Path(sysconfig.get_path("purelib"))
     lines = [str(Path(__file__).parent.parent), HOOKS]
@@ -33,7 +33,7 @@ def join_cluster(job: Json, result: Json) -> None:
             for name in ("ray", f"ray-{version('ray')}.dist-info"):
                 (first / name).symlink_to(managed / name)
             lines.append(f"import sys; sys.path.insert(0, '{first}')")
-            result["changes"].append(f"ray {version('ray')} instead of {own}")
+            result["differences"].append(f"ray {version('ray')} instead of {own}")
     elif job["hasRay"]:
         result["notes"].append(
             f"the program cannot use Ray: its conda environment has Python {minor}, and the job's Ray cluster has "

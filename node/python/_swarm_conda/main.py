@@ -88,7 +88,7 @@ def run(phase: str, job: Json) -> Json:
         return install_pip_section(job)
     if phase == "activate":
         changes = job["solution"].get("changes", [])
-        result: Json = {"variables": program_variables(job), "changes": changes, "notes": []}
+        result: Json = {"variables": program_variables(job), "differences": [], "changes": changes, "notes": []}
         if PYTHON.exists():
             join_cluster(job, result)
         shutil.rmtree(SCRATCH)

@@ -150,9 +150,11 @@ withSshd("a job gets the laptop's local environment, with its editable installs 
   t.regex(stderr, /→ if the program runs in \.venv, add `--requirements local`/)
   await run(0, 'run', ...SMALL, '--requirements', 'local', '--', 'python', 'main.py')
   t.deepEqual(read('swarm-results/*/lab/seen'), ['4.9.0'])
-  write(workDir, { 'requirements.txt': 'humanize>=4.10' })
-  env['SWARM_STRICT'] = 'true'
-  t.regex((await run(122, 'run', ...SMALL, '--requirements', 'local', '--', 'true')).stderr, /humanize 4\.9\.0 instead/)
+  write(workDir, { '.python-version': '3.8' })
+  const otherPython = ['run', ...SMALL, '--ignore-local', '--', 'python', '-c', 'pass']
+  t.regex((await run(122, ...otherPython)).stderr, /instead of python==3\.8/)
+  env['SWARM_STRICT'] = 'false'
+  await run(0, ...otherPython)
 })
 
 withSshd('a pipeline, a study and a map are collected later [needs root, sshd]', async (t) => {

@@ -17,6 +17,8 @@ export interface FoundConda {
   spec?: CondaSpec
   /** The Python minor version that the file requests, if providers can run Ray with it. */
   python?: string | undefined
+  /** Set if the job does not get the environment because it takes the packages from another declaration. */
+  isReplaced?: boolean
   /** How the job differs from the file. */
   differences: string[]
 }
@@ -40,17 +42,18 @@ export async function findConda(job: CondaFields, dir = '', isNotebook = false):
   if (path === undefined || job.image !== undefined) return undefined
   const from = plain(relative(dir, path))
   const isPixi = basename(path) === PIXI_LOCK
+  const hasSets = sets !== undefined && sets.extras.length + sets.groups.length > 0
+  let isReplaced = isNotebook || hasSets
   try {
     if (!existsSync(path)) throw new Error('it does not exist; run `pixi lock`')
     if (isNotebook) throw new Error('notebooks use only wheels')
-    if (sets !== undefined && sets.extras.length + sets.groups.length > 0)
-      throw new Error('--extra and --group select from pyproject.toml')
+    if (hasSets) throw new Error('--extra and --group select from pyproject.toml')
     const preferredFile =
       isRequired || (isPixi ? runner?.tool === 'pixi' : condaName !== undefined)
         ? undefined
         : higherPriorityFile(dir, path)
-    if (preferredFile !== undefined)
-      throw new Error(`${preferredFile} comes first; to change that, add --requirements ${from}`)
+    isReplaced = preferredFile !== undefined
+    if (isReplaced) throw new Error(`${preferredFile} comes first; to change that, add --requirements ${from}`)
     const without = (job.data ?? []).flatMap((dataset) => dataset.path ?? []).filter(isLocalDataPath)
     const options = { dir, command: job.command, without, added, isRequired }
     if (isPixi) {
@@ -74,7 +77,12 @@ export async function findConda(job: CondaFields, dir = '', isNotebook = false):
   } catch (cause) {
     if (cause instanceof UsageError) throw cause
     const why = plain((cause as Error).message.split('\n')[0] ?? '')
-    if (!isRequired) return { from, differences: [`not installed from conda-forge, because ${why}`] }
+    if (!isRequired)
+      return {
+        from,
+        differences: [`not installed from conda-forge, because ${why}`],
+        ...(isReplaced && { isReplaced })
+      }
     throw new UsageError(
       `${from} cannot be installed: ${why}`,
       'change the file, or build it into an image with --image .',

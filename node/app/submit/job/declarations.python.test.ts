@@ -7,6 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { downloadPackages } from '../../../lease/environment/_downloads.ts'
 import { differencesOf, Findings } from '../../../lease/environment/check/findings.ts'
 import { projectFolder } from '../../../lease/environment/project/_project.ts'
+import { venvFiles } from '../../../lease/environment/project/local/_environment.ts'
 import { withProject } from './packages.ts'
 import { readSubmission, type RunFlags } from './submission.ts'
 
@@ -20,6 +21,8 @@ interface Row {
   /** `NAME VERSION`, then further lines of its metadata. `@ URL` says where it is from, and `@ .` is the project. */
   installed: string[][]
   differences: string[]
+  /** What is reported, but stops no job. */
+  notes?: string[]
 }
 
 const pyproject = (dependencies: string[], more = ''): string =>
@@ -41,6 +44,12 @@ name = "mdurl"
 version = "0.1"
 source = { registry = "https://pypi.org/simple" }
 `
+
+/** @param releases each as `NAME VERSION` */
+function localVenv(...releases: string[]): Record<string, string> {
+  const installed = releases.map((each) => each.split(' ')).map(([name = '', version = '']) => ({ name, version }))
+  return venvFiles('.venv', installed, MINOR)
+}
 
 const ROWS: Record<string, Row> = {
   'requirements.txt, with the files that it includes': {
@@ -127,17 +136,68 @@ const ROWS: Record<string, Row> = {
   'a setup.py that was not built': {
     files: { 'setup.py': SETUP_PY },
     installed: [],
-    differences: [
-      'setup.py could not be checked: the project itself is not installed',
-      'the project itself is not installed'
-    ]
+    differences: ['the project itself is not installed'],
+    notes: ['setup.py could not be checked: the project itself is not installed']
   },
   'a file that cannot be read': {
     files: { 'uv.lock': UV_LOCK, 'requirements.txt': 'rich\n--pre' },
     installed: [['rich 13.0'], ['mdurl 0.1']],
-    differences: [
+    differences: [],
+    notes: [
       'requirements.txt could not be checked: providers do not accept --pre; pin the versions you want, like torch==2.14.0rc1'
     ]
+  },
+  'a requirements.txt beside a lock, which is only reported': {
+    files: { 'uv.lock': UV_LOCK, 'requirements.txt': 'rich==12' },
+    installed: [['rich 13.0'], ['mdurl 0.1']],
+    differences: [],
+    notes: ['rich 13.0 instead of rich==12 (requirements.txt)']
+  },
+  'the version of torch, but not its build': {
+    files: { 'requirements.txt': 'torch==2.9.0+cu126\ntorchvision==0.24.0+cu126\nnvidia-cublas-cu12==12.6' },
+    installed: [['torch 2.9.0+cu128'], ['torchvision 0.25.0']],
+    differences: ['torchvision 0.25.0 instead of torchvision==0.24.0 (requirements.txt)']
+  },
+  'with the local environment too': {
+    files: {
+      'requirements.txt': 'rich==12\na==1\nb==1\nc\nd\ne==1',
+      '.python-version': '3.8',
+      ...localVenv('rich 13', 'a 2', 'b 1', 'c 1')
+    },
+    installed: [['rich 13'], ['a 3'], ['b 2'], ['e 2']],
+    differences: [
+      'a 3 instead of a==1 (requirements.txt)',
+      'b 2 instead of b==1 (requirements.txt)',
+      'no c (requirements.txt)',
+      'e 2 instead of e==1 (requirements.txt)'
+    ]
+  },
+  'with no environment in which the program cannot run': {
+    files: { 'requirements.txt': 'rich\na', ...localVenv('b 1') },
+    installed: [['rich 13']],
+    differences: ['no a (requirements.txt)']
+  },
+  'a project that is not installed locally either': {
+    files: { 'requirements.txt': 'rich', 'pyproject.toml': pyproject([], '[build-system]'), ...localVenv('rich 13') },
+    installed: [['rich 13']],
+    differences: []
+  },
+  'only the environment of --requirements local': {
+    files: { 'a.py': '', 'requirements.txt': 'rich==12\na', ...venvFiles('.venv', [], '3.10') },
+    flags: { requirements: ['local'] },
+    installed: [],
+    differences: [],
+    notes: [`python ${PYTHON} instead of python==3.10.* (.venv)`]
+  },
+  'a lock that Swarm cannot read': {
+    files: { 'pyproject.toml': pyproject(['rich']), 'pdm.lock': '' },
+    installed: [['rich 13']],
+    differences: ['pdm.lock was not read']
+  },
+  'a conda file that requirements.txt replaces': {
+    files: { 'requirements.txt': 'rich', 'environment.yml': 'dependencies: [rich]' },
+    installed: [['rich 13']],
+    differences: []
   },
   'the Python version': {
     files: { 'requirements.txt': 'rich', '.python-version': '3.8' },
@@ -180,9 +240,11 @@ const ROWS: Record<string, Row> = {
 
 async function described(t: ExecutionContext, files: Row['files'], flags: RunFlags = {}, command = 'python a.py') {
   const workingDir = projectFolder(t, { 'a.py': 'import rich', ...files })
-  const named = [flags.requirements ?? []].flat().map((name) => (name === 'none' ? name : join(workingDir, name)))
+  const named = [flags.requirements ?? []]
+    .flat()
+    .map((name) => (['none', 'local'].includes(name) ? name : join(workingDir, name)))
   const all = { ...flags, workingDir, ...(named.length > 0 && { requirements: named }) }
-  const env = { PATH: process.env['PATH'], XDG_CACHE_HOME: projectFolder(t, {}) }
+  const env = { PATH: process.env['PATH'], PIP_NO_INDEX: '1', XDG_CACHE_HOME: projectFolder(t, {}) }
   const { job } = await withProject(readSubmission(all, command.split(' '), {}, false), workingDir, false, env)
   return { ...job, workingDir }
 }
@@ -203,7 +265,7 @@ function venvWith(t: ExecutionContext, installed: Row['installed'], project: str
   return venv
 }
 
-for (const [title, { files, flags, installed, differences }] of Object.entries(ROWS))
+for (const [title, { files, flags, installed, differences, notes = [] }] of Object.entries(ROWS))
   test.serial(`the check compares ${title}`, async (t) => {
     const { declared = {}, project, workingDir: cwd } = await described(t, files, flags)
     const env = {
@@ -212,15 +274,21 @@ for (const [title, { files, flags, installed, differences }] of Object.entries(R
       SWARM_DECLARED: JSON.stringify(declared)
     }
     const findings = Findings.parse(JSON.parse(execFileSync('python', [CHECK], { cwd, env }).toString()))
-    t.deepEqual([...(declared.known ?? []), ...differencesOf(declared, findings, project !== undefined)], differences)
+    t.deepEqual(differencesOf(declared, findings, project !== undefined), { differences, notes })
   })
 
 test('a job that installs nothing on purpose has nothing to check', async (t) => {
   const files = { 'requirements.txt': 'rich' }
   t.is((await described(t, {})).declared, undefined)
   t.is((await described(t, { ...files, '.python-version': '3.8' }, { requirements: ['none'] })).declared, undefined)
-  t.is((await described(t, files, {}, 'nvidia-smi')).declared, undefined)
+  const project = { ...files, '.python-version': '3.8', 'setup.py': SETUP_PY }
+  t.like(await described(t, project, {}, 'nvidia-smi'), { declared: undefined, project: undefined })
   t.is((await described(t, files, { image: 'tools:1' })).declared, undefined)
+})
+
+test('providers learn only how the local environment departs from the declaration', async (t) => {
+  const files = { 'requirements.txt': 'rich==12\na\nb', ...localVenv('rich 13', 'a 1', 'private 1') }
+  t.deepEqual((await described(t, files)).declared?.local?.versions, { rich: '13', b: '' })
 })
 
 test('no address of a package or an index is declared', async (t) => {

@@ -3,9 +3,12 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { devNull, tmpdir } from 'node:os'
+import { LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { LayerError } from '../../../lease/environment/errors.ts'
 import { PYLOCK } from '../../../lease/environment/packages/requirements-file.ts'
 import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
+import { LOCKED_PYTHONS } from '../../../lease/environment/python-lock.ts'
+import { runsOnlyTools } from '../../../lease/environment/project/program/plain-command.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
@@ -66,9 +69,17 @@ export async function withProject<T extends ProjectFields>(
   if (conda === undefined) return wheelResult
   const { from, spec, python, differences } = conda
   const notes = differences.map((text) => `${from}: ${text}`)
+  const { declared: wheelDeclarations } = wheelResult.job
+  // A lock or requirements.txt beside the conda file is a declaration too, and a venv has none of conda's programs.
+  const hasOtherDeclaration = conda.isReplaced === true || wheelDeclarations?.local?.isConda === false
+  const known = [LOST_CONDA, ...(wheelDeclarations?.known ?? [])]
   if (spec === undefined)
     return {
-      job: { ...wheelResult.job, packages: { text: '', ...wheelResult.job.packages, lostConda: true } },
+      job: {
+        ...wheelResult.job,
+        declared: hasOtherDeclaration ? wheelDeclarations : { ...wheelDeclarations, known },
+        packages: { text: '', ...wheelResult.job.packages, lostConda: true }
+      },
       project: { ...wheelResult.project, condaLines: notes },
       notes: [...wheelResult.notes, ...notes]
     }
@@ -77,7 +88,7 @@ export async function withProject<T extends ProjectFields>(
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = wheelResult.project
   const project = { ...omitUndefined({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
-  const declared = spec.isRequired ? undefined : wheelResult.job.declared
+  const declared = spec.isRequired ? undefined : wheelDeclarations
   // Aliases would lead to the venv, which lacks conda's packages.
   const local = wheelResult.job.local && { changes: wheelResult.job.local.changes }
   return {
@@ -132,9 +143,11 @@ async function withWheels<T extends ProjectFields>(
   const root = uploadRoot(dir, job)
   const scripts = new LaunchScripts(dir, [...job.command, job.setup ?? ''], env, root)
   const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, scripts.env, pythons) : undefined
-  const compared = mayUseLocal && runner === undefined ? await findLocalEnvironment(dir, scripts.env) : undefined
+  const mayRunLocally = shouldDetect && local !== 'none' && runner === undefined
+  const localEnvironment = mayRunLocally ? await findLocalEnvironment(dir, scripts.env) : undefined
+  const compared = mayUseLocal ? localEnvironment : undefined
   const torchBuild = torchBuildFor(job, added)
-  const { read, localChanges, ...project } = await findProject(dir, job.command, {
+  const { read, localChanges, runsElsewhere, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
     runner,
@@ -155,11 +168,18 @@ async function withWheels<T extends ProjectFields>(
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
   // A lock file can rule out the oldest allowed Python versions, or all of them.
   const compatiblePythons = allowed.filter((minor) => minor >= (packages?.python ?? ''))
-  const [python = packages?.python, ...others] = withLocalPython(compatiblePythons, project, job.command)
+  const runsPython = isOpen || job.setup !== undefined || packages !== undefined || !runsOnlyTools(job.command)
+  const environment = runsElsewhere === true || !runsPython ? undefined : localEnvironment
+  // If no provider has the declared Python, only the local one keeps the job equal to the local run.
+  const substitute = LOCKED_PYTHONS.find((minor) => pythonChoice?.unmet !== undefined && minor === environment?.python)
+  const [python = packages?.python ?? substitute, ...others] = withLocalPython(compatiblePythons, project, job.command)
   const versions = omitUndefined({ python, otherPythons: others.length === 0 ? undefined : others })
   const unmetPython = explicitPython === '' ? pythonChoice?.unmet : undefined
   const mayInstall =
-    shouldDetect && !usesScriptDepsOnly && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
+    shouldDetect &&
+    runsPython &&
+    !usesScriptDepsOnly &&
+    ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
   const installable = mayInstall
     ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
@@ -170,12 +190,15 @@ async function withWheels<T extends ProjectFields>(
     script,
     notInstalled: installable.why,
     needs: job.needs ?? {},
-    isDetected:
-      isAllLocal ||
-      (wantsPackages && !explicitFiles && (read !== undefined || unused?.from.startsWith('setup.') === true)),
+    isDetected: wantsPackages && !explicitFiles && (read !== undefined || unused?.from.startsWith('setup.') === true),
+    installsProject: installable.project !== undefined,
+    // A requirements.txt or the local environment stands in for a file that Swarm cannot read.
+    known: read?.from === 'requirements.txt' || (project.local?.takes ?? 'nothing') !== 'nothing' ? [] : unread,
+    environment,
+    isAllLocal,
     named: explicitFiles === undefined && requirements !== undefined ? files : [],
-    usesProjectPython: shouldDetect && pythonChoice === projectPythonChoice,
-    local: isAllLocal ? project.local : undefined
+    usesProjectPython: shouldDetect && runsPython && pythonChoice === projectPythonChoice,
+    local: project.local
   })
   const aliases = isInImage ? undefined : scripts.aliases(isAllLocal)
   const withPypiTorch = packages?.withPypiTorch

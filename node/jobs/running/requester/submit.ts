@@ -35,7 +35,7 @@ import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } f
 import { restrictionField, settingToKeep } from '../../people/audience-rules.ts'
 import type { SecretRules } from '../../secrets/guard.ts'
 import type { NodeParts } from '../parts.ts'
-import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
+import type { Declarations } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
@@ -341,14 +341,9 @@ function envOf(submission: JobSubmission): Record<string, string> {
   }
 }
 
-/**
- * Returns the project's declared environment plus the differences from it that are already known. Undefined if
- * providers have nothing to compare.
- */
+/** Undefined if providers have nothing to compare. */
 function declarationsOf({ declared, packages, project }: JobSubmission): Declarations | undefined {
-  const { lostConda, changes = [], conda } = packages ?? {}
-  const known = [...(lostConda === true ? [LOST_CONDA] : []), ...changes, ...(declared?.known ?? [])]
-  return (declared ?? conda ?? project ?? known[0]) === undefined ? undefined : { ...declared, known }
+  return declared ?? ((packages?.conda ?? project) === undefined ? undefined : {})
 }
 
 /** A strict job fails if its packages differ from its project's, so it never falls back to running without them. */

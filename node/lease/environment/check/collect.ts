@@ -33,6 +33,8 @@ export interface PackageOrigins extends Additions {
   isDetected: boolean
   /** Paths of requirements files that are sent to providers unchanged. */
   named: readonly string[]
+  /** The local environment, if the packages were taken from it instead of a file. */
+  local?: { label: string; python: string } | undefined
 }
 
 /** The packages and options that one file declares. */
@@ -56,14 +58,14 @@ const Pyproject = z.object({ tool: z.object({ uv: UvSettings.prefault({}) }).pre
 
 export async function collectPackages(origins: PackageOrigins): Promise<Declarations> {
   const { dir, read, isDetected, named, added = [], script } = origins
-  // Differences from the declared environment that are known without inspecting it, such as an unreadable file.
-  const known: string[] = []
+  // A file that the job's packages come from has been read already, so one that fails here is not in use.
+  const notes: string[] = []
   const listings: PackageListing[] = []
   const addListing = async (from: string, text: () => Promise<string> | string): Promise<void> => {
     try {
       listings.push({ from, ...(await packagesIn(await text(), dir)) })
     } catch (error) {
-      known.push(unchecked(from, describeReadError(error)))
+      notes.push(unchecked(from, describeReadError(error)))
     }
   }
   const hasProjectFile = (name: string): boolean => isDetected && existsSync(join(dir, name))
@@ -89,8 +91,14 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
     ...replacedBy(userAdded.packages, allPackages),
     ...uninstalled.map(({ name }) => name)
   ])
+  // A requirements.txt beside a lock is usually an older export of it.
+  const isAdvisory = (from: string): boolean =>
+    from === origins.local?.label || (isDetected && from === REQUIREMENTS && read?.file.isLocked === true)
   const files = [
-    ...listings.map((each) => toDeclaredFile(each, ({ name }) => !overridden.has(name))),
+    ...listings.map((each) => ({
+      ...toDeclaredFile(each, ({ name }) => !overridden.has(name)),
+      ...(isAdvisory(each.from) && { isAdvisory: true })
+    })),
     {
       from: PYPROJECT,
       requirements: [],
@@ -104,13 +112,13 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
   const buildRevealsDependencies =
     [...selfReferences, ...userAdded.packages].some(({ origin }) => origin?.path === '.') && hasDynamicDependencies(dir)
   return {
-    files: files.filter(({ from: _, ...lists }) => Object.values(lists).some((lines) => lines?.length)),
+    files: files.filter((file) => Object.values(file).some((lines) => Array.isArray(lines) && lines.length > 0)),
     computed:
       buildRevealsDependencies || (isDetected && hasDynamicDependencies(dir))
         ? { from: buildFile(dir), extras: extrasIn(chosen) }
         : undefined,
     overridden: [...overridden, ...(pyprojectInfo?.overridden ?? [])],
-    known
+    notes
   }
 }
 

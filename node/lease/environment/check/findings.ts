@@ -3,6 +3,7 @@
  * project's requirements.
  */
 import * as z from 'zod'
+import { minorVersion } from '../../../../protocol/fit/versions.ts'
 import { ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { STRICT_FAILURE } from '../../../files/transfer/log-notes.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -12,6 +13,8 @@ import type { Declarations } from './declarations.ts'
 
 export const Findings = z.object({
   differences: z.array(z.string()),
+  /** What is reported, but stops no job. */
+  notes: z.array(z.string()),
   /** The Python version. Only major.minor if no interpreter was queried. */
   python: z.string(),
   hasProject: z.boolean().optional(),
@@ -26,31 +29,51 @@ export const NO_PROJECT = 'the project itself is not installed'
 const MAX_LISTED_CHARS = 850
 
 /** @param installsProject whether the job was supposed to install its working directory as a package */
-export function differencesOf(declared: Declarations, findings: Findings, installsProject: boolean): string[] {
-  const lacksProject = installsProject && findings.hasProject === false
-  return [...pythonDifference(declared, findings), ...findings.differences, ...(lacksProject ? [NO_PROJECT] : [])]
+export function differencesOf(
+  declared: Declarations,
+  findings: Findings,
+  installsProject: boolean
+): Pick<Findings, 'differences' | 'notes'> {
+  const { known = [], notes = [], local } = declared
+  const lacksProject = installsProject && findings.hasProject === false && local?.hasProject !== false
+  const ranges = unmetPythons(declared, findings)
+  const labels = ranges.map(({ range, from }) => `python${range.replaceAll(' ', '')} (${from})`)
+  const python = ranges.length === 0 ? [] : [`python ${findings.python} instead of ${labels.join(', ')}`]
+  const isPythonAdvisory = ranges.every(({ isAdvisory }) => isAdvisory === true)
+  return {
+    differences: [
+      ...known,
+      ...(isPythonAdvisory ? [] : python),
+      ...findings.differences,
+      ...(lacksProject ? [NO_PROJECT] : [])
+    ],
+    notes: [...notes, ...(isPythonAdvisory ? python : []), ...findings.notes]
+  }
 }
 
-function pythonDifference({ python = [], computed, overridden }: Declarations, findings: Findings): string[] {
-  const { python: version, requiresPython: range } = findings
+function unmetPythons(
+  { python = [], computed, overridden, local }: Declarations,
+  { python: version, requiresPython: range }: Findings
+): NonNullable<Declarations['python']> {
+  if (local?.python === minorVersion(version)) return []
   const isListed = python.some(({ from }) => from === computed?.from)
   const rangesFromBuild =
     computed && range && !isListed && !overridden?.includes('python') ? [{ from: computed.from, range }] : []
   const isMinor = version.split('.').length === 2
-  const unmet = [...python, ...rangesFromBuild]
-    .filter((each) => !(isMinor ? acceptsPython(each.range, version) : satisfies(version, each.range)))
-    .map((each) => `python${each.range.replaceAll(' ', '')} (${each.from})`)
-  return unmet.length === 0 ? [] : [`python ${version} instead of ${unmet.join(', ')}`]
+  return [...python, ...rangesFromBuild].filter(
+    (each) => !(isMinor ? acceptsPython(each.range, version) : satisfies(version, each.range))
+  )
 }
 
 /**
  * The failure of a strict job, whose environment differs from the declared one. It includes the differences, since
  * members other than the lead have no other way to report them.
+ * @param lastLines the end of the output that explains them, such as that of a failed build
  */
-export function strictError(all: readonly string[]): LayerError {
+export function strictError(all: readonly string[], lastLines: readonly string[] = []): LayerError {
   const firstOverLimit = all.findIndex((_, at) => all.slice(0, at + 1).join('; ').length > MAX_LISTED_CHARS)
   const differences = truncateDifferences(all, firstOverLimit < 0 ? all.length : firstOverLimit)
-  return new LayerError(LayerErrorCode.failed, STRICT_FAILURE + differences.join('; '), {
+  return new LayerError(LayerErrorCode.failed, [STRICT_FAILURE + differences.join('; '), ...lastLines].join('\n'), {
     isFinal: true,
     reasonCode: ReasonCode.strict,
     diagnosis: { differences }

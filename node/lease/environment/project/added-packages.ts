@@ -2,6 +2,7 @@
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import {
+  CUDA_LIBRARY,
   type DeclaredPackage,
   extrasAndMarker,
   requirementName,
@@ -9,7 +10,6 @@ import {
   type Origin,
   type ProjectFile
 } from './declared.ts'
-import { CUDA_LIBRARY } from './fetch/download-size.ts'
 import { evaluateMarker, PLATFORMS } from './platforms.ts'
 import { readPipLines } from './pip-lines.ts'
 import type { ScriptMetadata } from './program/script-metadata.ts'

@@ -119,6 +119,8 @@ export const MAIN_DEPENDENCIES_ONLY: DependencySelection = { extras: [], groups:
 /** Swarm's Python package, which every job already has. On an index, anybody could own this name. */
 export const SWARM_CLIENT_PACKAGE = 'swarm-client'
 export const TORCH: RegExp = /^torch(vision|audio)?$/
+/** The packages that make up most of a CUDA build of torch. */
+export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/
 
 export const FROM_GIT = 'it comes from a git repository'
 export const FROM_URL = 'it comes from a URL'

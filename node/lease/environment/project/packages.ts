@@ -80,6 +80,8 @@ export interface FoundProject {
   local?: LocalEnvironmentUsage
   /** How the packages differ from the local environment's. */
   localChanges?: string[]
+  /** Set if the compared environment lacks a declared package that the program imports, so that it runs elsewhere. */
+  runsElsewhere?: true
   /** The job's preferred minor Python version. */
   python?: string
 }
@@ -235,8 +237,12 @@ export async function findProject(
     options.compared && (needs.imports.size > 0 || !isPlain)
       ? unlessEmpty((await import('./local/comparison.ts')).localChanges(options.compared, choice, dir, needs))
       : undefined
+  const runsElsewhere =
+    options.compared &&
+    (await import('./local/comparison.ts')).lacksDeclaredImport(options.compared, choice.file, needs)
   return {
     ...found,
+    ...(runsElsewhere === true && { runsElsewhere }),
     ...(unsupportedFile !== undefined && mayDiffer && !isLocked
       ? {
           unused: {

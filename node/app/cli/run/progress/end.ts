@@ -31,7 +31,6 @@ import type { ReceiptJson } from '../../../schema/receipts.ts'
 import type { Submission } from '../../../submit/job/submission.ts'
 import { type Output, type Sink, warn } from '../../../terminal/output.ts'
 import { deletionLines, holdersOf, retentionText, waitForDeletions } from './deletion.ts'
-import { printChangesBriefly } from './local-differences.ts'
 import { writtenLines } from './written-files.ts'
 
 export interface EndOptions {
@@ -47,8 +46,6 @@ export interface EndOptions {
   showsLog?: boolean
   /** Whether a brief summary names the files of the result. Default: true. */
   namesFiles?: boolean
-  /** Whether the job has the user's whole environment. Needed only for brief output. */
-  hasLocalEnvironment?: boolean
   /**
    * Receives the final warnings, and the program's stderr if the job was submitted with `marksStderr`. Used only with
    * `isRawLog`.
@@ -154,11 +151,10 @@ function outcomeLine(err: Sink, { view, outcome, finishedAt }: JobEnd): string {
 
 /** Of the fields of `endLines`, prints the files and whatever needs the user's attention. */
 async function printBriefResult(
-  { output: { err }, hasLocalEnvironment, namesFiles }: EndOptions,
+  { output: { err }, namesFiles }: EndOptions,
   { job, view, result, receipts, holders, exitCode }: JobEnd
 ): Promise<void> {
-  if (hasLocalEnvironment === true) printChangesBriefly(err, result?.packageChanges)
-  else printPackageChanges(err, result?.packageChanges)
+  printPackageChanges(err, result?.packageChanges)
   for (const note of view.sync?.notes ?? []) warn(err, plain(note))
   for (const receipt of receipts) if (receipt.dispute !== '') warn(err, receiptLines([receipt], view))
   const deletion = deletionLines(holders)

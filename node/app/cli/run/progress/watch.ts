@@ -15,7 +15,6 @@ import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
 import { GiveUpWatch } from './give-up.ts'
-import { hasWholeEnvironment, isSharedDifferenceNote } from './local-differences.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
 import { byStream, programOutput, StdoutGaps } from './program-output.ts'
 import { createProgress } from './progress.ts'
@@ -48,7 +47,6 @@ const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planne
 export async function watchJob(options: WatchOptions): Promise<number> {
   const { client, output, job, left: interruptSignal, sinceAt } = options
   const isBrief = output.err.isBrief === true
-  const hasLocalEnvironment = isBrief && (await hasWholeEnvironment(client, job))
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
@@ -65,7 +63,6 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const clearingSink = {
     ...logSink,
     line(text = '') {
-      if (hasLocalEnvironment && logSink.isTerminal && isSharedDifferenceNote(text)) return
       steps.clear()
       logSink.line(text)
     }
@@ -115,7 +112,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     }).finally(() => breakpoints.close())
     meter.show(view)
     throwIfRefused(view)
-    const exitCode = await finish({ ...options, hasLocalEnvironment }, view, outage.hasCanceled)
+    const exitCode = await finish(options, view, outage.hasCanceled)
     if (piped?.hasGap !== true) return exitCode
     output.err.line(
       'the output is incomplete: it was printed faster than it was read. Write it to a file in $SWARM_OUTPUT'

@@ -7,9 +7,6 @@ import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
 import { parseToml } from '../../toml.ts'
 
-/** The packages that make up most of a CUDA build of torch. */
-export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/
-
 /**
  * Matching versions of torch, torchvision and torchaudio, from PyTorch 2.13 down to 2.1. Not every patch release
  * exists, so `.0` is listed first.

@@ -2,14 +2,14 @@
 import { realpathSync } from 'node:fs'
 import { lockedPackage } from '../../packages/locked.ts'
 import { rangeIn, rulesOut } from '../../packages/version-ranges.ts'
-import { extrasAndMarker, type ProjectFile, TORCH } from '../declared.ts'
-import { CUDA_LIBRARY } from '../fetch/download-size.ts'
+import { CUDA_LIBRARY, extrasAndMarker, type ProjectFile, TORCH } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
+import { packageProvides } from '../program/python-modules.ts'
 import { distributionsProviding, publicVersion, withDependencies } from './dependencies.ts'
 import { type Distribution, type Distributions, isProject, readDistributions } from './distributions.ts'
 import { findEnvironment, type LocalEnvironment } from './environment.ts'
 import { otherPlatformOnly } from './platforms.ts'
-import { type LocalChoice, requirementLinesOf } from './use.ts'
+import { type LocalChoice, missingImports, requirementLinesOf } from './use.ts'
 
 /** Installers and development tools, which a program does not load without importing them. */
 const TOOLS =
@@ -81,7 +81,13 @@ export function localChanges(
   ]
 }
 
-function isOwnBuild({ name, origin }: Distribution): boolean {
+export function lacksDeclaredImport(environment: LocalEnvironment, file: ProjectFile, needs: ProgramNeeds): boolean {
+  return missingImports(readDistributions(environment), needs).some((module) =>
+    file.packages.some(({ name }) => packageProvides(name, module))
+  )
+}
+
+export function isOwnBuild({ name, origin }: Distribution): boolean {
   return origin !== undefined && !TORCH.test(name)
 }
 

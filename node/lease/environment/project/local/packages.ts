@@ -5,6 +5,7 @@ import { CPU_INDEX } from '../../../../../protocol/fit/indexes.ts'
 import { namesIn } from '../../../../machine/privileged/host/read.ts'
 import { LayerError, LayerErrorCode, requirementsError } from '../../errors.ts'
 import {
+  CUDA_LIBRARY,
   type DeclaredPackage,
   FROM_GIT,
   FROM_URL,
@@ -15,7 +16,6 @@ import {
   pytorchOptions,
   TORCH
 } from '../declared.ts'
-import { CUDA_LIBRARY } from '../fetch/download-size.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES } from '../program/python-modules.ts'
 import {

@@ -22,12 +22,17 @@ math os pathlib platform random re signal socket statistics string struct sys te
 numpy ray swarm`.split(/\s+/)
 )
 
+/** Whether the command runs only standard tools such as `nvidia-smi`, and so no Python at all. */
+export function runsOnlyTools([program = '', first = '', second = '']: readonly string[]): boolean {
+  if (!/^(ba)?sh$/.test(program) || first !== '-c') return TOOLS.has(program)
+  return !/[`(]/.test(second) && second.split(/[\n;&|]+/).every((part) => TOOLS.has(/\S+/.exec(part)?.[0] ?? 'true'))
+}
+
 /** The caller still has to compare the versions of NumPy and Ray. */
 export function isPlainCommand(dir: string, command: readonly string[], needs: ProgramNeeds): boolean {
-  const [program = '', first = '', second = ''] = command.filter((word) => word !== '-u')
-  if (/^(ba)?sh$/.test(program) && first === '-c')
-    return !/[`(]/.test(second) && second.split(/[\n;&|]+/).every((part) => TOOLS.has(/\S+/.exec(part)?.[0] ?? 'true'))
-  if (!/^python[\d.]*$/.test(program)) return TOOLS.has(program)
+  const words = command.filter((word) => word !== '-u')
+  const [program = '', first = ''] = words
+  if (!/^python[\d.]*$/.test(program)) return runsOnlyTools(words)
   const isScannable = first === '-c' || (first.endsWith('.py') && existsSync(resolve(dir, first)))
   return (
     isScannable &&

@@ -19,7 +19,13 @@ import {
   LOST_CONDA,
   unchecked
 } from '../../../environment/check/declarations.ts'
-import { truncateDifferences, differencesOf, Findings, strictError } from '../../../environment/check/findings.ts'
+import {
+  truncateDifferences,
+  differencesOf,
+  Findings,
+  NO_PROJECT,
+  strictError
+} from '../../../environment/check/findings.ts'
 import type { LayerError } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { parseRequirements } from '../../../environment/packages/requirements.ts'
@@ -31,6 +37,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { withProgress } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
+import type { LeaseProject } from './project.ts'
 
 const PROGRESS_LINE = 'checking the packages'
 const TIMEOUT_MS = 120_000
@@ -45,11 +52,17 @@ export interface LeaseCheckOptions
     Pick<LeaseWorkOptions, 'client'>,
     Pick<LeaseParts, 'jobApi' | 'network' | 'program'> {
   preparation: Pick<LeasePreparation, 'tryRun' | 'note' | 'progress'>
+  project: Pick<LeaseProject, 'lastLinesOfFailure'>
 }
+
+type Comparison = ReturnType<typeof differencesOf>
 
 export class LeaseCheck {
   readonly #options: LeaseCheckOptions
+  /** Everything that is reported. */
   #differences: string[] = []
+  /** The part of it that stops a strict job. */
+  readonly #stopping: string[] = []
 
   constructor(options: LeaseCheckOptions) {
     this.#options = options
@@ -57,8 +70,9 @@ export class LeaseCheck {
   }
 
   /** Adds differences that the metadata of Python packages does not show, such as another conda channel. */
-  add(differences: readonly string[]): void {
-    this.#differences.push(...differences)
+  add({ differences, notes }: Comparison): void {
+    this.#stopping.push(...differences.map(oneLine))
+    this.#differences = [...new Set([...this.#differences, ...differences, ...notes].map(oneLine))]
   }
 
   /**
@@ -66,16 +80,16 @@ export class LeaseCheck {
    * with. Rejects if the lease stops.
    */
   async run(): Promise<LayerError | undefined> {
-    const { info, program, signal } = this.#options
+    const { info, program, project, signal } = this.#options
     if (info()?.wantsImage === true) return undefined
     const fields = await program.fields()
     const found = await this.#compare(fields).catch((error: Error) => {
       signal.throwIfAborted()
-      return [unchecked('the packages', error.message)]
+      return { differences: [unchecked('the packages', error.message)], notes: [] }
     })
-    this.#differences = [...new Set([...this.#differences, ...found].map(oneLine))]
-    if (!this.#isStrict || this.#differences.length === 0) return undefined
-    return strictError(this.#differences)
+    this.add(found)
+    if (!isStrict(info() ?? {}) || this.#stopping.length === 0) return undefined
+    return strictError(this.#stopping, this.#stopping.includes(NO_PROJECT) ? project.lastLinesOfFailure : [])
   }
 
   /** Tells the requester that the list of differences will follow the setup script's output. */
@@ -108,10 +122,6 @@ export class LeaseCheck {
     if (await this.#reportsAfterSetup()) preparation.note(CHECK_DONE)
   }
 
-  get #isStrict(): boolean {
-    return isStrict(this.#options.info() ?? {})
-  }
-
   async #mayDiffer(): Promise<boolean> {
     const { info, program } = this.#options
     return info()?.requirements !== undefined || (await program.fields()).declared !== undefined
@@ -122,7 +132,7 @@ export class LeaseCheck {
     return info()?.hasSetup === true && info()?.driver === self && (await this.#mayDiffer())
   }
 
-  async #compare(fields: PrivateFields): Promise<string[]> {
+  async #compare(fields: PrivateFields): Promise<Comparison> {
     const { info, effect, timeStep } = this.#options
     const { conda, project, declared: sentDeclarations } = fields
     const isConda = needsConda(info() ?? {})
@@ -136,13 +146,14 @@ export class LeaseCheck {
       ]
     else if ((sentDeclarations?.files ?? sentDeclarations?.computed) === undefined)
       declared.files = await this.#filesOfRequirements()
-    const knownDifferences = [...(sentDeclarations && conda && !isConda ? [LOST_CONDA] : []), ...(declared.known ?? [])]
+    if (sentDeclarations && conda && !isConda && declared.local?.isConda !== false)
+      declared.known = [LOST_CONDA, ...(declared.known ?? [])]
     const installsProject = sentDeclarations !== undefined && project !== undefined
     const findings =
       declared.files?.length || declared.computed || installsProject
         ? await timeStep('check', async () => await this.#inspect(declared))
-        : { differences: [], python: effect.python ?? info()?.versions?.python ?? '' }
-    return [...knownDifferences, ...differencesOf(declared, findings, installsProject)]
+        : { differences: [], notes: [], python: effect.python ?? info()?.versions?.python ?? '' }
+    return differencesOf(declared, findings, installsProject)
   }
 
   /** Derives declarations from the job's requirements file, since direct users of the HTTP API may send no others. */
@@ -155,8 +166,9 @@ export class LeaseCheck {
     await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const text = await readFile(file, 'utf8')
     const optional = optionalRequirementsIn(text)
-    // A file without optional requirements is either installed exactly or fails the job, so nothing can differ.
-    if (optional === undefined && !this.#isStrict) return undefined
+    // A file without optional requirements is either installed exactly or fails the job, so only a setup script
+    // can make it differ.
+    if (optional === undefined && info()?.hasSetup !== true) return undefined
     const lines = parseRequirements(text).flatMap((each) => (each.isConstraint ? [] : each.text))
     const { ray = '', absent = [], supplied = [] } = optional ?? {}
     const direct = [

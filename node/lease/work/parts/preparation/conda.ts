@@ -39,7 +39,12 @@ const POLL_INTERVAL_MS = 300
 
 const Failure = z.object({ fault: z.enum(['packages', 'provider', 'script']), reason: z.string().max(1000) })
 const Lines = z.array(z.string().max(1000)).max(10)
-const Activation = z.object({ variables: z.record(z.string(), z.string()), changes: Lines, notes: Lines })
+const Activation = z.object({
+  variables: z.record(z.string(), z.string()),
+  differences: Lines,
+  changes: Lines,
+  notes: Lines
+})
 
 export interface LeaseCondaOptions
   extends Pick<LeaseContext, 'self' | 'folder' | 'root' | 'info' | 'effect' | 'signal'>,
@@ -88,10 +93,10 @@ export class LeaseConda {
     }
     if (spec.lock !== undefined) await this.#run('pypi', installerInput)
     if (spec.pip.some((line) => !line.startsWith('--'))) await this.#runAfterLead('pip', installerInput)
-    const { variables, changes, notes } = Activation.parse(await this.#run('activate', installerInput))
+    const { variables, differences, changes, notes } = Activation.parse(await this.#run('activate', installerInput))
     program.activate(variables)
     if (spec.replaced.length > 0) changes.unshift(`packages of conda-forge instead of ${spec.replaced.join(', ')}`)
-    check.add(changes)
+    check.add({ differences, notes: changes })
     if (info()?.driver !== self) return
     for (const note of notes) preparation.note(`swarm: ${note}`)
   }

@@ -45,7 +45,7 @@ export interface LeaseProjectOptions
   preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
 }
 
-/** Most programs work without their project being installed, so a failure is only logged and the job continues. */
+/** A failure is only logged here. The package check decides whether the job continues without its project. */
 export class LeaseProject implements PreparationStep {
   readonly #options: LeaseProjectOptions
   #build: BuildResult | undefined
@@ -53,6 +53,10 @@ export class LeaseProject implements PreparationStep {
   constructor(options: LeaseProjectOptions) {
     this.#options = options
     options.jobApi.mesh.add({ prefix: '/project', handle: (_, response) => reply(response, 200, this.#build ?? null) })
+  }
+
+  get lastLinesOfFailure(): string[] {
+    return this.#build?.failure?.lastLines ?? []
   }
 
   isWanted(env: Record<string, string>): boolean {
