@@ -13,7 +13,7 @@ import { readJsonSync } from '../../core/text/json.ts'
 import { internalError } from '../command/errors.ts'
 import { statOf } from '../../files/tree/disk.ts'
 import { LargeFiles } from './large-files.ts'
-import { readRecord, recordsFolder } from './record.ts'
+import { type JobRecord, readRecord, recordsFolder } from './record.ts'
 
 /** Replaced files can be checkpoints of many gigabytes. */
 export const UNDO_DAYS = 30
@@ -62,9 +62,8 @@ export class Journal {
     return [...this.#changes.values()].filter(({ isUndone }) => !isUndone)
   }
 
-  /** The directory that the job was submitted from. */
-  get project(): string | undefined {
-    return readRecord(this.#dataDir, this.#job)?.project
+  get submission(): JobRecord | undefined {
+    return readRecord(this.#dataDir, this.#job)
   }
 
   /** When the last change was recorded, by the clock of the file system. */

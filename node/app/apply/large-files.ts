@@ -120,6 +120,11 @@ export async function stageFile(from: string, staged: string, mode: number, repl
   return !isCloned && source.dev === created.dev
 }
 
+export function isSameFile(path: string, other: string): boolean {
+  const [info, otherInfo] = [statOf(path), statOf(other)]
+  return info !== undefined && info.ino === otherInfo?.ino && info.dev === otherInfo.dev
+}
+
 /** A hard link takes no time and no space, but works only within one file system. */
 export function tryLink(from: string, to: string): boolean {
   try {

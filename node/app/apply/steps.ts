@@ -4,7 +4,7 @@ import { parentsOf, stampOf, startsWith, statOf, versionOf } from '../../files/t
 import { type Batch, LinkAboveError, type Write, writeTree } from '../../files/tree/writer.ts'
 import { DATABASE_HEADER, databasePathOf, openDatabases } from './databases.ts'
 import type { Journal } from './journal.ts'
-import type { LargeFiles, Moved } from './large-files.ts'
+import { isSameFile, type LargeFiles, type Moved } from './large-files.ts'
 import type { KeepReason } from './plan.ts'
 
 export const FOLDER = 'folder'
@@ -60,10 +60,17 @@ export async function carryOut(steps: readonly Step[], options: StepOptions): Pr
     })
     await onSaved?.()
   }
+  // After an interruption, no file may be both the project's and a result's.
+  const unshare = async (error: unknown): Promise<never> => {
+    const all = [...moves, ...steps.flatMap(({ path, moved }) => (moved === undefined ? [] : [[path, moved] as const]))]
+    const shared = all.filter(([path, { from }]) => isSameFile(path, from))
+    if (shared.length > 0) await large.leaveLinks(new Map(shared)).catch(() => {})
+    throw error
+  }
   const outcomes = new Map<Step, Outcome>()
   for (const batch of batchesOf(steps)) {
     const stagingPath = (path: string): string => journal.stagingPath(path)
-    const errors = await writeTree(batch, { stagingPath, prepare, makeWay: compare, signal })
+    const errors = await writeTree(batch, { stagingPath, prepare, makeWay: compare, signal }).catch(unshare)
     for (const step of batch)
       if (errors.has(step)) outcomes.set(step, outcomeOf(errors.get(step)))
       else if (step.moved !== undefined) moves.set(step.path, step.moved)

@@ -4,6 +4,8 @@ import { namesIn, statOf } from '../../files/tree/disk.ts'
 
 /** More than the rounding of a time, and little enough for a million files. */
 const STEP_MS = 0.01
+/** Nodes ignore a peer whose clock is further off (protocol/README.md, section 1). */
+const MAX_SKEW_MS = 30_000
 const UNSEARCHED_NAMES = ['.git', 'swarm-results']
 
 /** Maps each time to one that is at most `latestMs`. The order stays, and times move no further than that needs. */
@@ -15,6 +17,21 @@ export function timesUntil(latestMs: number, times: readonly number[]): Map<numb
     if (time > limit - STEP_MS) limit = Math.min(time, limit) - STEP_MS
   }
   return mapped
+}
+
+/**
+ * Maps the times of a result to this machine's clock, in their order. The job wrote its files between the submission and
+ * their arrival. A time that is earlier than a skewed clock can explain was set by the program, and stays.
+ */
+export function localTimes(times: readonly number[], submittedAtMs: number, arrivedAtMs: number): Map<number, number> {
+  const recent = times.filter((time) => time > submittedAtMs - MAX_SKEW_MS)
+  const negated = timesUntil(
+    -submittedAtMs,
+    recent.map((time) => -time)
+  )
+  const raise = (time: number): number => -(negated.get(-time) ?? -time)
+  const lowered = timesUntil(arrivedAtMs, times.map(raise))
+  return new Map(times.map((time) => [time, lowered.get(raise(time)) ?? time]))
 }
 
 /** Whether a file below `project` has been written after `sinceMs`, apart from those in `except`. */

@@ -4,10 +4,11 @@ import fs from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import test, { type ExecutionContext } from 'ava'
+import { copyToNewFolder } from '../../files/transfer/output-folder.ts'
 import { stampOf, statOf, typeOf, versionOf } from '../../files/tree/disk.ts'
 import { type Job, Machine, readTree, type Tree, writeTree } from './_machine.ts'
-import { withJournal } from './journal.ts'
-import { LARGE_BYTES } from './large-files.ts'
+import { Journal, withJournal } from './journal.ts'
+import { isSameFile, LARGE_BYTES } from './large-files.ts'
 import type { Decision } from './plan.ts'
 import { writePlan } from './writer.ts'
 
@@ -125,10 +126,11 @@ function built(): Machine {
   return machine
 }
 
-for (const [clock, offsetMs] of Object.entries({ right: -1000, ahead: HOUR_MS }))
+for (const [clock, offsetMs] of Object.entries({ right: 0, behind: -20_000, ahead: HOUR_MS }))
   for (const [b, expected] of Object.entries({ new: [], old: [], stale: ['b'] }))
     makeTest(`${needsMake}make rebuilds what the job has not: the clock is ${clock}, and b is ${b}`, async (t) => {
       using machine = built()
+      writeTree(machine.project, { source: 'edited' })
       const job = await machine.run([{ a: 'new', b }])
       setTime(inResult(job, 'a'), Date.now() + offsetMs)
       setTime(inResult(job, 'b'), Date.now() + offsetMs + (b === 'stale' ? -500 : 500))
@@ -229,6 +231,9 @@ movingTest(
     await first.apply()
     check('1', 2)
     t.is(fs.statSync(model).ino, ino)
+    const copy = await copyToNewFolder(first.folders[0] ?? '', machine.tmp, 'copy', 1)
+    t.is(statOf(join(copy, 'model.pt'))?.size, LARGE_BYTES, 'a copy of the result has the file itself')
+    fs.rmSync(copy, { recursive: true })
     t.like(await first.apply(), [{ action: 'same' }])
     await first.undo()
     check('0', 2)
@@ -269,4 +274,29 @@ movingTest(`${NEEDS_NO_CLONES} an undo writes nothing through a result directory
   fs.symlinkSync(elsewhere, folder)
   t.like(await job.undo(), [{ action: 'keep', reason: 'failed' }])
   t.deepEqual(readTree(elsewhere), { 'model.pt': `-> ${machine.project}/model.pt` })
+})
+
+movingTest(`${NEEDS_NO_CLONES} a large file survives an apply that is interrupted at any step`, async (t) => {
+  t.timeout(300_000)
+  for (let steps = 0, isInterrupted = true; isInterrupted; steps++) {
+    using machine = new Machine()
+    const first = await train(machine, '1')
+    await first.apply()
+    const second = await train(machine, '2')
+    const files = [await decisionFor(join(machine.project, 'model.pt'), inResult(second, 'model.pt'))]
+    let left = steps
+    const throwIfAborted = (): void => {
+      if (left-- <= 0) throw new Error('interrupted')
+    }
+    const signal = { aborted: false, throwIfAborted } as AbortSignal
+    await writePlan(files, new Journal(machine.dataDir, second.record.job), signal).catch(() => {})
+    isInterrupted = left < 0
+    t.deepEqual(
+      [first, second].map((job) => startOf(inResult(job, 'model.pt'))),
+      ['1', '2'],
+      `after ${steps} steps`
+    )
+    for (const job of [first, second])
+      t.false(isSameFile(join(machine.project, 'model.pt'), inResult(job, 'model.pt')), `after ${steps} steps`)
+  }
 })

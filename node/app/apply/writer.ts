@@ -7,10 +7,10 @@ import { removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
 import type { Change, Journal } from './journal.ts'
-import { isLarge, type LargeFiles, stageFile, tryLink } from './large-files.ts'
+import { isLarge, isSameFile, type LargeFiles, stageFile, tryLink } from './large-files.ts'
 import { type Decision, isWrite, type KeepReason } from './plan.ts'
 import { ABSENT, carryOut, databasesOf, FOLDER, type Step } from './steps.ts'
-import { hasNewerFile, timesUntil } from './times.ts'
+import { hasNewerFile, localTimes, timesUntil } from './times.ts'
 
 /** Returns the decisions as they turned out. @throws if the disk is full, or if `signal` aborts */
 export async function writePlan(
@@ -21,7 +21,7 @@ export async function writePlan(
   const writes = plan.filter(isWrite)
   const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
   const folders = foldersOf(writes, deleted)
-  const times = timesOf(plan, folders)
+  const times = timesOf(plan, folders, journal)
   const large = journal.largeFiles()
   const steps = new Map(writes.map((file) => [file, stepOf(file, deleted, times.get(file.mtimeMs))]))
   const parents = [...folders].map(([path, { isNew, mode, mtimeMs = 0 }]): Step => {
@@ -109,12 +109,15 @@ function foldersOf(writes: readonly Decision[], deleted: ReadonlySet<string>): M
   return folders
 }
 
-/** A provider's clock may be ahead, but the job has written nothing after its result arrived here. */
-function timesOf(plan: readonly Decision[], folders: ReadonlyMap<string, Folder>): Map<number, number> {
+function timesOf(
+  plan: readonly Decision[],
+  folders: ReadonlyMap<string, Folder>,
+  journal: Journal
+): Map<number, number> {
   const files = plan.filter(({ from, action }) => from !== '' && action !== 'keep')
   const arrivedAtMs = files.reduce((latest, { from }) => Math.max(latest, statOf(from)?.ctimeMs ?? 0), 0)
   const times = [...files, ...folders.values()].flatMap(({ mtimeMs }) => mtimeMs ?? [])
-  return timesUntil(Math.min(arrivedAtMs || Infinity, Date.now() + 1), times)
+  return localTimes(times, journal.submission?.submittedAt ?? 0, Math.min(arrivedAtMs || Infinity, Date.now()))
 }
 
 /** A path that is deleted and then added has one change. */
@@ -134,6 +137,7 @@ function changesOf(steps: readonly Step[], journal: Journal, large: LargeFiles):
         after: version,
         isUndone: false,
         ...(found.version === FOLDER && { mode: statOf(path)?.mode }),
+        ...(earlier?.before === found.version && { returnedTo: earlier.returnedTo }),
         ...(moved?.version === found.version && { returnedTo: moved.from })
       })
   }
@@ -147,16 +151,17 @@ async function finishUnchanged(
   journal: Journal,
   large: LargeFiles
 ): Promise<void> {
-  const { project } = journal
+  const project = journal.submission?.project
   for (const { path, from, action, type, local, version, mode, mtimeMs } of plan) {
     const info = action === 'same' && type === 'file' ? statOf(path) : undefined
-    if (info === undefined || stampOf(info) !== local?.stamp || hasLinkAbove(path)) continue
+    if (info === undefined || local?.version !== version || stampOf(info) !== local.stamp || hasLinkAbove(path))
+      continue
     const isOwn = project !== undefined && isWithin(path, project) && !isWithin(path, join(project, '.git'))
     const isApplied = journal.changeAt(path)?.isUndone === false
     const time = times.get(mtimeMs) ?? info.mtimeMs
     if (isOwn && !isApplied && !local.isChanged && Math.abs(time - info.mtimeMs) > 0.002) setTime(path, time)
     // An apply has died before it left the link.
-    if (isLarge(info) && info.nlink > 1 && info.ino === statOf(from)?.ino)
+    if (isLarge(info) && isSameFile(path, from))
       await large.leaveLinks(new Map([[path, { from, version, mode: mode & 0o777, mtimeMs }]]))
   }
 }
@@ -228,7 +233,7 @@ function restoringStep({ path, before, mode, returnedTo }: Change, found: Step['
     const returned = statOf(from)
     const isInResult = returned !== undefined && (await versionOf(from, returned).catch(() => '')) === before
     // The saved file may be another name of the result's, and have been edited there.
-    const isSaved = statOf(saved) !== undefined && (isInResult || statOf(saved)?.ino !== returned?.ino)
+    const isSaved = statOf(saved) !== undefined && (isInResult || !isSameFile(saved, from))
     if (!isSaved && !isInResult) throw new Error('only the last replaced version of a large file is kept')
     if (isSaved && !tryLink(saved, staged)) await copyWithTime(saved, staged)
     if (isInResult && (isSaved || (await stageFile(from, staged, returned.mode, statOf(path)))))
@@ -242,10 +247,10 @@ function restoringStep({ path, before, mode, returnedTo }: Change, found: Step['
  * With their old times, the project is as it was before the apply. But a file that has been written since then may have
  * been built from the job's versions, so the restored files must then be newer than it.
  */
-function setRestoredTimes(steps: readonly Step[], { project, recordedAtMs }: Journal): void {
+function setRestoredTimes(steps: readonly Step[], { submission, recordedAtMs }: Journal): void {
   const files = steps.filter(({ type }) => type === 'file')
-  if (files.length === 0 || project === undefined) return
-  if (!hasNewerFile(project, recordedAtMs, new Set(steps.map(({ path }) => path)))) return
+  if (files.length === 0 || submission === undefined) return
+  if (!hasNewerFile(submission.project, recordedAtMs, new Set(steps.map(({ path }) => path)))) return
   const now = Date.now()
   const times = timesUntil(
     now,

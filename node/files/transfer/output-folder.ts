@@ -1,6 +1,6 @@
 /** The folder that a provider's output is unpacked into, on the requester's disk. */
-import { constants, cp, lstat, rm } from 'node:fs/promises'
-import { join, parse } from 'node:path'
+import { constants, cp, lstat, readlink, rm } from 'node:fs/promises'
+import { isAbsolute, join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { KeyedQueue } from '../../core/queues.ts'
@@ -147,7 +147,13 @@ export async function copyToNewFolder(
       recursive: true,
       verbatimSymlinks: true,
       preserveTimestamps: true,
-      mode: constants.COPYFILE_FICLONE
+      mode: constants.COPYFILE_FICLONE,
+      // Only an apply leaves an absolute link, for a large file that it has moved. The next job may replace that file.
+      filter: async (from, to) => {
+        if (!isAbsolute(await readlink(from).catch(() => ''))) return true
+        await cp(from, to, { dereference: true, preserveTimestamps: true, mode: constants.COPYFILE_FICLONE })
+        return false
+      }
     })
   }
   return (await fillNewFolder(parent, name, firstNumber, copy)).folder
