@@ -14,6 +14,7 @@ import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobInputs, JobRecipe } from '../files/transfer/job-files.ts'
 import type { Parent } from './parent.ts'
 import type { PartOf } from './fields/parts.ts'
+import type { InputKind } from '../files/transfer/job-input.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
 import type {
@@ -118,6 +119,8 @@ export interface JobSubmission extends PartOf<'job'> {
   project?: { version?: string | undefined } | undefined
   /** Whether providers mark the program's stderr in its log, for readers that request the markers. */
   marksStderr?: boolean | undefined
+  /** Set if the submitter has standard input for the program, which it sends with `attach`. */
+  stdin?: InputKind | undefined
   /**
    * Datasets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or
    * folder. Without a path, the node looks up a registered dataset by that name. `hub` is the URL of its model hub, if
@@ -315,8 +318,8 @@ export interface DashboardTunnel {
 
 /** What to open in a running job. */
 export interface AttachTarget {
-  /** A new shell or program (see `node/files/transfer/shell-frames.ts`), or the SSH server. */
-  program: 'shell' | 'ssh'
+  /** A new shell or program (see `node/files/transfer/shell-frames.ts`), the SSH server, or the job's input. */
+  program: 'shell' | 'ssh' | 'stdin'
   /** As in `PortTarget`. */
   rank?: number | undefined
   /** Aborts the connection attempt. */

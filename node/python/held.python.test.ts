@@ -68,6 +68,13 @@ test('a program that is not a Python script, or whose imports fail, starts when 
   t.deepEqual(broken.output, ['begins'])
 })
 
+test('a program gets the input that follows a plus sign', async (t) => {
+  const { child, output, ended } = await start(t, SCRIPT.replace('sys.exit(main())', 'print(sys.stdin.read())'))
+  child.stdin.end('+text')
+  await ended
+  t.is(output.at(-1), 'text')
+})
+
 test('a program does not start if its input ends without a line', async (t) => {
   const { child, output, firstLine, ended } = await start(t)
   await firstLine

@@ -42,6 +42,7 @@ export const ReasonCode = {
   ptxDriver: 'ptx-driver',
   setupScript: 'setup-script',
   background: 'background',
+  input: 'input',
   /** Only in stored outcomes. */
   logLimit: 'log-limit',
   noTunnel: 'no-tunnel',

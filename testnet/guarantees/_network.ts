@@ -190,11 +190,22 @@ export class Network {
     return join(this.requester.place.project, name)
   }
 
+  /** The flags that place a job as in this row. */
+  flagsOf(row: Placement): string[] {
+    return Object.entries(this.#fieldsOf(row)).map(([name, value]) => `--${name}=${value}`)
+  }
+
+  #fieldsOf(row: Placement): Record<string, string | number> {
+    return { ...NEEDS, only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
+  }
+
   /** Starts a workload in `folderOf(work.name)`, which has its program. Returns the command's stderr. */
   async start(row: Placement, work: Work, flags: readonly string[] = []): Promise<string> {
     const folder = join(this.folderOf(work.name), work.subdir ?? '')
-    const place = { only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
-    const { args, file } = WORKLOADS[row.workload].start({ ...work, fields: { ...NEEDS, ...place, ...work.fields } })
+    const { args, file } = WORKLOADS[row.workload].start({
+      ...work,
+      fields: { ...this.#fieldsOf(row), ...work.fields }
+    })
     if (file !== undefined) writeFileSync(join(folder, FILE), stringify(file))
     if (args.includes(EXAMPLES)) writeFileSync(join(folder, EXAMPLES), MANY_EXAMPLES)
     const [verb = '', ...rest] = args

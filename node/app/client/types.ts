@@ -3830,6 +3830,7 @@ export interface Operations {
         | undefined
       notify?: Array<string> | undefined
       marksStderr?: boolean | undefined
+      stdin?: 'stream' | 'terminal' | 'unread' | undefined
       /** if `output` exists, use `output-2` and so on */
       reserveOutput?: boolean | undefined
     }

@@ -18,7 +18,7 @@ export interface Attached {
 export async function attach(
   socketPath: string,
   job: string,
-  query: { program: 'shell' | 'ssh'; rank?: string }
+  query: { program: 'shell' | 'ssh' | 'stdin'; rank?: string }
 ): Promise<Attached> {
   return await upgrade(socketPath, `/v1/jobs/${job}/attach?${new URLSearchParams(query).toString()}`)
 }

@@ -320,7 +320,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'text/event-stream'
     ],
     'GET /v1/jobs/:job/attach': [
-      'Connect to a shell or the SSH server in a running job. Requires the header `Upgrade: swarm-attach`',
+      "Connect to a job's shell, SSH server or standard input. Requires the header `Upgrade: swarm-attach`",
       Text,
       101,
       'application/octet-stream'

@@ -10,6 +10,9 @@ import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 /** Causes for which Swarm passes on the program's own exit code. */
 const PROGRAM_EXIT_CAUSES: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
 
+/** The program exited with 0, but did not run as it would have locally. */
+const DIFFERENCE_CODES: ReadonlySet<string | undefined> = new Set([ReasonCode.background, ReasonCode.input])
+
 const SIGKILL = 9
 /** Signal numbers. Like a shell, Swarm exits with 128 plus this number. */
 const SIGNALS: Record<string, number> = {
@@ -48,7 +51,7 @@ export function exitCodeOf(outcome: Outcome, started: boolean): number {
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isSwarmsVerdict = outcome.reasonCode === ReasonCode.strict || outcome.reasonCode === ReasonCode.background
+  const isSwarmsVerdict = outcome.reasonCode === ReasonCode.strict || DIFFERENCE_CODES.has(outcome.reasonCode)
   const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && !isSwarmsVerdict
   return isProgramExit && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
@@ -101,7 +104,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`
   if (code === ReasonCode.strict)
     return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, choose a version with --with, --python or --ray, or use your own environment with --requirements local. --no-strict runs it anyway`
-  if (code === ReasonCode.background) return `the program exited with 0${onProvider}, but ${plain(detail)}`
+  if (DIFFERENCE_CODES.has(code)) return `the program exited with 0${onProvider}, but ${plain(detail)}`
   if (code === ReasonCode.setupScript) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
     return `the setup script failed${onProvider}: ${plain(outcome.diagnosis?.setupSummary ?? detail)}${advice}`

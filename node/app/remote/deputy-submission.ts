@@ -35,7 +35,7 @@ interface Context {
 }
 
 /** `reason` is a clause that follows "because". */
-type Outcome<T> = { reason: string } | { result: T; client: ApiClient }
+type Outcome<T> = { reason: string } | { result: T; client: ApiClient; socket: string }
 
 /** Earlier work that a submission continues, or takes results from. */
 interface Ties {
@@ -76,7 +76,7 @@ export async function submitToDeputy<T>(
     const served = context.cleanup.use(await serveProxy(link, context.node, context.invocation, true))
     proxy = served.proxy
     const client = apiClient(served.socket)
-    return { result: await send(client), client }
+    return { result: await send(client), client, socket: served.socket }
   } catch (cause) {
     if (proxy?.mayHaveSubmitted === true) {
       const problem = `your deputy on ${host} did not confirm the submission, but may have accepted it`

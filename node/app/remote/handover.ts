@@ -34,6 +34,7 @@ interface Body extends Pick<NewWork, 'name' | 'after'> {
 export class Handover implements AsyncDisposable {
   /** The client of the node that manages the work. */
   client: ApiClient
+  socket: string
   /** As the command would have it with `--on`. */
   env: NodeJS.ProcessEnv
   readonly #invocation: Invocation<HandoverFlags>
@@ -44,6 +45,7 @@ export class Handover implements AsyncDisposable {
     this.#invocation = invocation
     this.#node = node
     this.client = client
+    this.socket = node.socket
     this.env = invocation.env
   }
 
@@ -71,6 +73,7 @@ export class Handover implements AsyncDisposable {
       return await send(this.client)
     }
     this.client = outcome.client
+    this.socket = outcome.socket
     this.env = { ...env, SWARM_ON: DEPUTY }
     noteDeputy(plain(deputy.host.name))
     return outcome.result

@@ -20,6 +20,7 @@ import { isUrl, MAX_URL_CHARS } from '../../files/buckets/address.ts'
 import { all, Count } from '../../core/schema.ts'
 import { Port, Rank } from './forward.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
+import { INPUT_KINDS } from '../../files/transfer/job-input.ts'
 import { pathProblem } from '../../files/archive/names.ts'
 import { TOTAL_ONLY_IN_JOBS } from '../../jobs/fields/total.ts'
 
@@ -225,6 +226,7 @@ const SubmitFields = z.strictObject({
 
 export const SubmitSchema = SubmitFields.extend({
   marksStderr: z.boolean().optional(),
+  stdin: z.enum(INPUT_KINDS).optional(),
   reserveOutput: z.boolean().optional().describe('if `output` exists, use `output-2` and so on')
 }).refine(({ command, image }) => command.length > 0 || image !== undefined, {
   path: ['command'],
@@ -402,7 +404,7 @@ export const WaitQuery = z.object({
   until: z.enum(['planned', 'running', 'ended']).optional(),
   keepWaiting: KeepWaiting
 })
-export const AttachQuery = z.object({ program: z.enum(['shell', 'ssh']), rank: QueryInteger.optional() })
+export const AttachQuery = z.object({ program: z.enum(['shell', 'ssh', 'stdin']), rank: QueryInteger.optional() })
 export const EventsQuery = z.object({ job: z.string().optional(), sinceAt: QueryInteger.optional() })
 /** The query for the totals of compute provided and consumed. */
 export const GivenTakenQuery = z.object({ sinceAt: QueryInteger.optional() })

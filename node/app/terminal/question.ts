@@ -28,7 +28,7 @@ export function canAsk(output: Pick<Output, 'err' | 'json'>): boolean {
 }
 
 /** True under `&` and `timeout`. */
-function isInBackground(): boolean {
+export function isInBackground(): boolean {
   const askPs = (): string =>
     String(spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)], { timeout: 5000 }).stdout)
   const groups = /^.*\) \S+ \S+ (\d+) \S+ \S+ (\S+)/s.exec(readText('/proc/self/stat')) ?? /(\d+)\s+(\S+)/.exec(askPs())

@@ -29,6 +29,7 @@ export interface Access {
 /** The access check for each kind of request. `elsewhere` means that its handler does the authorization. */
 const ACCESS_CHECKS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'mayFetchWork'> | 'elsewhere'>> = {
   env: 'mayFetchEnv',
+  stdin: 'mayFetchEnv',
   hub: 'mayFetchEnv',
   ticket: 'mayFetchEnv',
   lock: 'mayFetchLock',

@@ -21,7 +21,7 @@ import { sendTransferRequest, requestTransferJson, type Dialler } from './ask.ts
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { requestDeletion, type DeletionResponse, type DeletionScope } from './deletion.ts'
 import { duplexOf } from './bridge.ts'
-import { forgetLocalJob, requireLocalLease, type LocalResources } from './local.ts'
+import { forgetLocalJob, localInput, requireLocalLease, type LocalResources } from './local.ts'
 import { type KeepResponse, requestKeepResult } from './kept-results.ts'
 import { requestLockFile } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
@@ -236,6 +236,18 @@ export class TransferClient {
       this.#metrics.transferredBytes.inc({ kind: 'log', direction: 'in' }, bytes.length)
       yield bytes
     }
+  }
+
+  /** Streams the job's standard input from `offset`. See `JobInput.read`. */
+  readInput(
+    requester: PeerId,
+    job: JobId,
+    attempt: number,
+    offset: number,
+    signal: AbortSignal
+  ): AsyncIterable<Buffer> {
+    if (requester === this.#network.self) return localInput(this.#local, job).read(offset, signal)
+    return this.#readFrames(requester, { kind: 'stdin', job, attempt, offset }, 1 << 20, signal)
   }
 
   /**

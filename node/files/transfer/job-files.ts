@@ -20,6 +20,7 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import type { LogPartSchema, ResultUploadSchema, WrittenOutside } from '../output-schema.ts'
 import type { CachedModel } from '../../core/text/cached-model.ts'
 import type { UnsharedFiles } from '../../core/text/unshared.ts'
+import { JobInput } from './job-input.ts'
 import type { ListedFile } from './unshared/listing.ts'
 
 /**
@@ -196,6 +197,7 @@ const ENV_FILE = 'env.json'
 const NOTIFY_FILE = 'notify.json'
 /** The directory with the submission of a job that waits for other jobs. */
 const DEFERRED_DIR = 'deferred'
+const INPUT_FILE = 'stdin'
 const MAX_CACHED_MODELS = 20
 const LISTINGS_DIR = 'listings'
 const PLANS_ACCEPTED_FILE = 'plans-accepted'
@@ -212,6 +214,7 @@ export class JobFiles {
   #section: Section
   #records = new Map<JobId, JobRecord>()
   #logs = new Map<JobId, LiveLog>()
+  #inputs = new Map<JobId, JobInput>()
 
   constructor(dir: string, section: Section) {
     this.#dir = dir
@@ -263,8 +266,21 @@ export class JobFiles {
     return JSON.parse(text) as string[]
   }
 
-  /** Deletes the program's environment variables, and any deferred submission, when the job ends. */
+  /** The program's standard input. All callers get the same object. */
+  input(job: JobId): JobInput {
+    const input = this.#inputs.get(job) ?? new JobInput(this.#file(job, INPUT_FILE))
+    this.#inputs.set(job, input)
+    return input
+  }
+
+  async #forgetInput(job: JobId): Promise<void> {
+    await this.input(job).remove()
+    this.#inputs.delete(job)
+  }
+
+  /** Deletes the program's environment variables and input, and any deferred submission, when the job ends. */
   async forgetEnv(job: JobId): Promise<void> {
+    await this.#forgetInput(job)
     for (const name of [ENV_FILE, DEFERRED_DIR]) await rm(this.#file(job, name), { recursive: true, force: true })
   }
 
@@ -369,6 +385,7 @@ export class JobFiles {
       [ENV_FILE, NOTIFY_FILE, DEFERRED_DIR, LISTINGS_DIR].map((name) => this.#file(job, name))
     )
     await Promise.all(secrets.map(async (file) => await rm(file, { recursive: true, force: true })))
+    await Promise.all(jobs.map(async (job) => await this.#forgetInput(job)))
     await this.#section.batch(jobs.map((key) => ({ type: 'del', key })))
     for (const job of jobs) this.#forget(job)
   }
@@ -389,6 +406,7 @@ export class JobFiles {
 
   async remove(job: JobId): Promise<void> {
     this.#forget(job)
+    await this.#forgetInput(job)
     await this.#section.del(job)
     await rm(join(this.#dir, job), { recursive: true, force: true })
   }

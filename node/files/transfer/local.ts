@@ -7,6 +7,7 @@ import type { SetProgress } from '../data/progress.ts'
 import type { DeletionScope, SignedDeletion } from './deletion.ts'
 import type { StoredVolume } from '../stored-volume.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
+import type { JobInput } from './job-input.ts'
 import type { LiveLog } from '../logs/live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
 import type { Sender } from './upload/difference.ts'
@@ -22,6 +23,8 @@ export interface LocalResources {
   }
   /** The environment variables for one of this node's jobs. */
   env(job: JobId, member: PeerId): Promise<Record<string, string>>
+  /** The standard input of one of this node's jobs. Absent only in tests. */
+  input?: (job: JobId) => Pick<JobInput, 'read'>
   /** The log of a program on this node, growing or complete. */
   liveLog(job: JobId, attempt: number): LiveLog | undefined
   /** Stores the result of a lease for a later job. */
@@ -64,6 +67,11 @@ export function requireLocalLease(local: Pick<LocalResources, 'lease'>, job: Job
   const lease = local.lease(job, attempt)
   if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} is not running here`)
   return lease
+}
+
+export function localInput(local: Pick<LocalResources, 'input'>, job: JobId): Pick<JobInput, 'read'> {
+  if (local.input === undefined) throw new TransferError(TransferErrorCode.gone, `the input of ${job} is not here`)
+  return local.input(job)
 }
 
 /** @throws TransferError, with `busy` if the requester should retry */

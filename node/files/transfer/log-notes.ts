@@ -6,6 +6,8 @@ export const NOTE = 'swarm: '
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
 export const VOLUME_NOTE = `${NOTE}volume `
 export const IDLE_NOTE = `${NOTE}idle GPUs: `
+export const INPUT_NOTE = `${NOTE}standard input: `
+export const DIFFERENCE_NOTE = `${NOTE}the run differs from a local one: `
 export const HUB_NOTE = `${NOTE}model hub: `
 /** Written when a process waits at a breakpoint. `_swarm_debug` writes such lines too. */
 export const DEBUGGER_NOTE = `${NOTE}debugger: `

@@ -12,7 +12,7 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import { type Access, isAllowed } from './access.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
-import { forgetLocalJob, requireLocalLease, type LocalResources } from './local.ts'
+import { forgetLocalJob, localInput, requireLocalLease, type LocalResources } from './local.ts'
 import type { Uploader } from './upload/uploader.ts'
 import type { DirectUploads } from './direct-upload/provider.ts'
 import { lockResponse } from './lock.ts'
@@ -41,7 +41,7 @@ const MAX_CONNECTIONS = 1024
  * Long-lived requests that stay open while a job runs. They have their own limit, so that a requester with many jobs
  * here can still send other requests.
  */
-const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket', 'change']
+const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'stdin', 'paths', 'usage', 'bucket', 'change']
 /** How long a peer may take to send its request. */
 const REQUEST_TIMEOUT_MS = 10_000
 
@@ -192,6 +192,8 @@ export class TransferServer {
         return await this.#options.directUploads.serve(reader, request, from, this.#stopping.signal)
       case 'log':
         return await this.#serveLog(stream, request)
+      case 'stdin':
+        return await this.#sendChunks(stream, (signal) => localInput(local, job).read(request.offset, signal))
       case 'paths':
         return await this.#serveFeed(stream, request, local.lease(job, attempt)?.paths)
       case 'usage':
@@ -241,7 +243,7 @@ export class TransferServer {
     }
   }
 
-  async #serveLog(stream: Stream, { job, attempt, offset }: TransferRequest & { kind: 'log' }): Promise<void> {
+  async #serveLog(stream: Stream, { job, attempt, offset }: TransferRequest & { offset: number }): Promise<void> {
     const log = this.#options.local.liveLog(job, attempt)
     if (log === undefined) throw new TransferError(TransferErrorCode.gone, `the log of ${job}/${attempt} is not here`)
     await this.#sendChunks(

@@ -60,8 +60,8 @@ const REQUEST = z.discriminatedUnion('kind', [
     ]),
     ...JOB_FIELDS
   }),
-  /** Follows the program's log. */
-  z.object({ kind: z.literal('log'), ...JOB_FIELDS, offset: COUNT }),
+  /** Follows the program's log on a provider, or its standard input on the requester. */
+  z.object({ kind: z.enum(['log', 'stdin']), ...JOB_FIELDS, offset: COUNT }),
   /**
    * An object from one of a job's two storages, or the storage's index if the digest is empty. `storage` holds the
    * program's checkpoints. `saved` holds Swarm's copies of files that the program wrote elsewhere.

@@ -2,6 +2,7 @@
  * Runs a job's program, called the driver as in Ray. It is an ordinary process in the lead's sandbox, and finds Ray
  * through RAY_ADDRESS.
  */
+import type { Writable } from 'node:stream'
 import { failureExcerpt } from '../../core/text/last-words.ts'
 import { identifyProcess } from '../../machine/privileged/host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
@@ -48,6 +49,8 @@ export interface DriverOptions {
    * a Python script in the job's environment, and `env` must pass `isStartupSafeEnv`. Default false.
    */
   held?: boolean
+  /** Whether it reads `Driver.input`. By default it reads /dev/null. */
+  hasInput?: boolean
   /** The settings of the job's image. Absent if the program runs directly in the sandbox. */
   image?: ImageSettings
   /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
@@ -93,6 +96,8 @@ export interface Driver {
   /** The host PID of the process that runs the program. */
   readonly pid: number
   readonly exited: Promise<DriverExit>
+  /** See `DriverOptions.hasInput`. A `held` program must have begun. */
+  readonly input: Writable
   /** Releases a program that was started with `held`. */
   begin(): void
   /**
@@ -286,6 +291,7 @@ export function followDriver(
         : undefined
     // Child processes may still be saving and printing.
     const hasHandledStop = (await shutdown) || background?.hasHandledStop
+    running.stdin.destroy()
     await endCopy?.()
     stopTrimming()
     const markedLines = await lastLines(options.logFile, Infinity, LOG_TAIL_BYTES)
@@ -306,7 +312,8 @@ export function followDriver(
   return {
     pid: running.pid,
     exited,
-    begin: () => void running.stdin.end('\n'),
+    input: running.stdin,
+    begin: () => void (options.hasInput === true ? running.stdin.write('+') : running.stdin.end('\n')),
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
       if (!isSignaled) stopRequested.resolve()

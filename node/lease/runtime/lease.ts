@@ -118,9 +118,9 @@ export class RayLease {
 
   /** Starts the job's program. Resolves once it is running. */
   async startDriver(options: DriverOptions): Promise<Driver> {
-    // Jobs have no stdin. A prestarted (`held`) program needs the pipe for `begin`, and `_held.py` then replaces it
-    // with /dev/null.
-    const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
+    // A prestarted (`held`) program needs stdin for `begin`, and `_held.py` then replaces it with /dev/null.
+    const withoutInput = options.held === true ? {} : ({ stdin: 'ignore' } as const)
+    const input = options.hasInput === true ? ({ stdin: 'pipe' } as const) : withoutInput
     const own = { ...options.own, ...omitUndefined({ [MARK_VARIABLE]: options.backgroundMark }) }
     const running = await this.#exec(() => ({ ...this.#programSpec({ ...options, own }), ...input }))
     running.stdin.on('error', () => {})

@@ -7,6 +7,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import type { ExecutionContext } from 'ava'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Report } from '../../../protocol/inputs.ts'
@@ -94,6 +95,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
     openPaths: () => Promise.reject(new Error('no probes in this test')),
     attachImage: async () => {},
     peerStats: async () => [],
+    awaitsInput: async () => false,
     diskUsageMib: async () => 90_000,
     listen: async () => new Server(),
     limitPower: async (_: string, limits: Array<{ watts: number }>) => {
@@ -109,6 +111,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
   const driver: Driver = {
     pid: 1,
     exited: exited.promise,
+    input: new PassThrough(),
     begin: () => void done.push('driver begin'),
     stop: async (graceMs) => {
       done.push('driver stop')

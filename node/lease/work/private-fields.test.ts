@@ -27,6 +27,7 @@ test('fields keep the format in which queued jobs store them', (t) => {
       declared: undefined,
       pathVariables: [],
       placed: [],
+      stdin: undefined,
       subdir: '',
       shared: []
     }

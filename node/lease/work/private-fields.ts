@@ -5,6 +5,7 @@
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import { omitUndefined } from '../../core/given.ts'
+import { INPUT_KINDS, type InputKind } from '../../files/transfer/job-input.ts'
 import { type LocalMounts, localMountsProblem } from '../../machine/privileged/mounts/local-paths.ts'
 import { tryParseJson } from '../../core/text/json.ts'
 import { EnvironmentAliases } from '../environment/aliases.ts'
@@ -45,6 +46,8 @@ export interface PrivateFields {
   declared: Declarations | undefined
   /** Asks providers to mark stderr in the log. */
   marksStderr: boolean
+  /** Undefined if the program reads /dev/null. */
+  stdin: InputKind | undefined
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -61,6 +64,7 @@ export const Reserved = {
   aliases: 'SWARM_ENV_ALIASES',
   project: 'SWARM_INSTALL_PROJECT',
   declared: 'SWARM_DECLARED',
+  stdin: 'SWARM_STDIN',
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
@@ -71,6 +75,7 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.setupInputs,
   Reserved.volumes,
   Reserved.declared,
+  Reserved.stdin,
   Reserved.localMounts
 ]
 
@@ -90,6 +95,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
+    ...(fields.stdin && { [Reserved.stdin]: fields.stdin }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(fields.localMounts && { [Reserved.localMounts]: encodeLocalMounts(fields.localMounts) }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
@@ -132,6 +138,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return text === undefined ? undefined : decodeDeclarations(text)
     },
     project: version === undefined ? undefined : { version },
+    stdin: INPUT_KINDS.find((kind) => kind === env[Reserved.stdin]),
     marksStderr: Reserved.marksStderr in env
   }
 }

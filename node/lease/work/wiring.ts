@@ -135,6 +135,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     files,
     network,
     mpi,
+    awaitsInput: async () => await options.privileged.awaitsInput(name),
     onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })

@@ -17,6 +17,7 @@ import {
 } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
+import { InputPipe } from './sandbox/input-pipe.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
@@ -66,6 +67,7 @@ export class Job {
   readonly #host: JobHost
   /** Its link to the internet, if it has one. */
   #egress: EgressLink | undefined
+  readonly #inputPipe = new InputPipe()
   #sandbox: Sandbox | undefined
   #tunnel: JobTunnel | undefined
   /** Sandbox folders that already have a mount attached. */
@@ -134,7 +136,7 @@ export class Job {
     const resolvedSpec = { ...spec, stdout: output(spec.stdout) }
     if (spec.stderr !== undefined)
       resolvedSpec.stderr = spec.stderr === spec.stdout ? resolvedSpec.stdout : openPaths.log(spec.stderr)
-    return await execIn(this.names, this.record.uid, sandbox, resolvedSpec, this.#host.cgroups)
+    return await execIn(this.names, this.record.uid, sandbox, resolvedSpec, this.#host.cgroups, this.#inputPipe)
   }
 
   /** The shell of this job's network, if the network was never used and can be reused by another job. */
@@ -362,11 +364,16 @@ export class Job {
     return await readActivity(this.#host.cgroups.pids(this.names.cgroup), networkPid)
   }
 
+  async awaitsInput(): Promise<boolean> {
+    return await this.#inputPipe.isAwaited(this.#host.cgroups.pids(this.names.cgroup))
+  }
+
   /** Kills the sandbox, closes all sockets inside, and stops this node's processes in the namespace. */
   async close(): Promise<void> {
     await Promise.all([
       ...this.#connectors.map((connector) => connector.close()),
       this.#tunnel?.close(),
+      this.#inputPipe.close(),
       this.#killSandbox()
     ])
   }

@@ -128,6 +128,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     guardMemory: (name, reservation) => memoryGuard.watch(name, jobs.get(name).names.cgroup, reservation),
     usage: async (name) => jobs.get(name).usage(),
     activity: async (name) => await jobs.get(name).activity(),
+    awaitsInput: async (name) => await jobs.get(name).awaitsInput(),
     diskUsageMib: async (name) => await jobs.get(name).diskUsageMib(),
 
     async destroy(name) {

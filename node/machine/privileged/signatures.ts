@@ -84,7 +84,7 @@ const program = is.object<Spec.ExecSpec>({
   cwd: safeString,
   inImage: is.optional(is.boolean),
   task: is.optional(is.oneOf('find', 'serve')),
-  stdin: is.optional(is.oneOf('ignore')),
+  stdin: is.optional(is.oneOf('ignore', 'pipe')),
   stdout: hostPath,
   stderr: is.optional(hostPath)
 })
@@ -152,6 +152,7 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   ],
   usage: [name],
   activity: [name],
+  awaitsInput: [name],
   diskUsageMib: [name],
   destroy: [name],
   sweep: [is.list(name)]

@@ -241,8 +241,11 @@ export interface ExecSpec {
    * and the folder of the SSH package. These are loaded outside the image, so the image needs no Python.
    */
   task?: 'find' | 'serve'
-  /** With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. */
-  stdin?: 'ignore'
+  /**
+   * With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. A 'pipe' can,
+   * and stays open for the program's children until the caller closes it.
+   */
+  stdin?: 'ignore' | 'pipe'
   /**
    * Host file for stdout and stderr, append-only; or 'pipe' to read stdout, in which case the caller must limit its
    * size.
@@ -376,6 +379,8 @@ export interface Privileged {
   usage(name: JobName): Promise<JobUsage>
   /** The job's commands and TCP sockets at this moment. */
   activity(name: JobName): Promise<JobActivity>
+  /** Whether a process waits for data from the pipe of the job's last `exec` with `stdin: 'pipe'`. */
+  awaitsInput(name: JobName): Promise<boolean>
 
   /**
    * MiB that the job's own folders (`/ray`) take on the host's disk. Deleted files that are still open do not count.

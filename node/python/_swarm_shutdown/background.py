@@ -110,7 +110,7 @@ class Background:
         sockets = read_sockets()
         endless = [tree for tree in trees if self._is_monitor(tree) or _is_server(tree, sockets)]
         for tree in endless:
-            pipes = _inodes(tree, stat.S_IFIFO)
+            pipes = {end.inode for each in tree for end in each.open_files(stat.S_IFIFO).values() if end.is_writable}
             endless.extend(each for each in trees if each not in endless and _input_pipe(each[0]) in pipes)
         return [tree for tree in trees if tree not in endless]
 

@@ -2,7 +2,7 @@
 
 `python _held.py PROGRAM ARG...` does the imports of the program if it is a Python script, which takes torchrun more
 than a second of CPU time. The program itself starts after a newline on standard input, and never if the input ends
-without one. Until then, no file of the job is run or read.
+without one. After a `+` instead, the rest of the input is the program's. Until then, no file of the job is run or read.
 """
 
 import sys
@@ -47,10 +47,12 @@ def main():
     work = os.getcwd()
     os.chdir("/")
     is_ready = do_imports(program)
-    if os.read(0, 1) != b"\n":
+    start = os.read(0, 1)
+    if start not in (b"\n", b"+"):
         return
-    with open(os.devnull) as nothing:
-        os.dup2(nothing.fileno(), 0)
+    if start == b"\n":
+        with open(os.devnull) as nothing:
+            os.dup2(nothing.fileno(), 0)
     os.chdir(work)
     if not is_ready:
         replace_process(program)

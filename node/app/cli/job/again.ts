@@ -20,6 +20,7 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     { ...invocation, flags: fields, args: program.length > 0 ? program : earlierSubmission.command },
     {
       ...options,
+      passesInput: true,
       inherited: Object.fromEntries(Object.entries(fields).filter(([name]) => !Object.hasOwn(invocation.flags, name))),
       async onSubmitted(newJob, manager) {
         const submitted = await responseJson(manager.jobs[':job'].submission.$get({ param: { job: newJob } }))

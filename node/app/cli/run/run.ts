@@ -22,7 +22,7 @@ import {
 import { canAsk, isInteractive } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printDryRun } from './dry-run.ts'
-import { inputWarning } from '../../submit/job/differences.ts'
+import { findInput, sendFile, streamInput } from './input.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 import {
   printApt,
@@ -60,10 +60,8 @@ const NOT_QUEUED_NOTE = 'without --wait TIME, the job is not queued: it fails if
 /** @throws UsageError, CliError, and the node's errors */
 export async function run(rawInvocation: Invocation<RunFlags>): Promise<number> {
   const { invocation, file } = await withJobFile(rawInvocation)
-  const { flags, output } = invocation
-  const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
-  if (warning !== undefined) warn(output.err, warning)
-  return await submitAndFollow({ ...invocation, ...liftVariables(flags, invocation.args) }, file)
+  const lifted = { ...invocation, ...liftVariables(invocation.flags, invocation.args) }
+  return await submitAndFollow(lifted, { ...file, passesInput: true })
 }
 
 /** Submission options that do not come from command-line flags. */
@@ -72,6 +70,8 @@ export interface SubmitOptions extends JobOptions {
   hasOwnVariables?: boolean
   /** Whether the program and its directory are Swarm's own, so that they need nothing from the user's shell. */
   hasOwnProgram?: boolean
+  /** Whether the program gets this command's standard input. */
+  passesInput?: boolean
   /** Adds the command's own fields, once the user's are final. */
   completeFields?: (fields: RunFlags) => RunFlags
   /** The fields that a re-run takes from the earlier job. */
@@ -126,6 +126,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
   })
   const marks = options.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
+  const input = options.passesInput === true && flags.dryRun !== true ? findInput(flags.detach === true) : undefined
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
   for (const warning of draft.warnings) warn((options.terminal ?? output).err, warning)
@@ -148,7 +149,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const isFollowed = flags.detach !== true && flags.dryRun !== true
   const outdated = await warnOfUnapplied((isFollowed ? output : (terminal ?? output)).err, uploads)
   const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
-  let submission: Submission = withInPlace({ ...audience, ...describedJob, ...marks, recipe }, node.config.inPlace)
+  let submission: Submission = withInPlace(
+    { ...audience, ...describedJob, ...marks, ...(input && { stdin: input.kind }), recipe },
+    node.config.inPlace
+  )
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
@@ -178,6 +182,9 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
+  using feed = input && flags.detach !== true ? streamInput(handover.socket, job, input.kind) : undefined
+  if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))
+    warn((terminal ?? output).err, `job ${job} has only a part of its standard input, and fails if it reads more`)
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
   const context = { client, dataDir: node.dataDir, flags, env: handover.env, output, terminal, left: interrupt.signal }
   const inPlace =
@@ -235,7 +242,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     asks: shouldConfirm,
     needs,
     inPlace,
-    ownsJob: true
+    ownsJob: true,
+    onEnded: () => feed?.[Symbol.dispose]()
   }
   const exitCode = await (options.follow ?? watchJob)({
     ...watchOptions,

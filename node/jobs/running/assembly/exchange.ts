@@ -71,6 +71,7 @@ export function openExchange(
   const local: LocalResources = {
     ...localParts(parts, stateOf, work),
     uploader,
+    input: (job) => parts.files.input(job),
     async env(job, member) {
       const env = withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member))
       const { contacts, jobs } = stateOf().requester

@@ -1,9 +1,10 @@
 /** Connects a requester to its running jobs: to ports in them, and to shells and SSH servers in their sandboxes. */
 import { randomUUID } from 'node:crypto'
-import type { Duplex } from 'node:stream'
+import { type Duplex, duplexPair } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import type { JobFiles } from '../../../files/transfer/job-files.ts'
 import type { EmitTo } from '../../../network/interpreter/world.ts'
 import {
   type Attachment,
@@ -115,9 +116,18 @@ function unreachableError(error: unknown, { name }: JobMember): NodeError {
 export async function attachTo(
   view: JobView,
   { program, rank, signal = new AbortController().signal }: AttachTarget,
-  { client, emit }: { client: Pick<TransferClient, 'attach'>; emit: EmitTo }
+  { client, files, emit }: { client: Pick<TransferClient, 'attach'>; files: Pick<JobFiles, 'input'>; emit: EmitTo }
 ): Promise<Attachment> {
   const { job, attempt } = view
+  if (program === 'stdin') {
+    if (view.phase === JobPhase.ended) throw new NodeError(NodeErrorCode.notAttached, `job ${job} has ended`)
+    const [connection, inner] = duplexPair()
+    files.input(job).receive(inner)
+    // The sides of a pair do not close each other.
+    connection.once('close', () => inner.push(null))
+    inner.once('close', () => connection.destroy())
+    return { connection, provider: '' }
+  }
   const { peer, name: provider } = memberAt(view, rank)
   const connection = await client.attach(peer, job, attempt, program, signal).catch((cause: unknown) => {
     throw new NodeError(NodeErrorCode.notAttached, whyNotAttached(cause, job, provider), { cause })

@@ -427,8 +427,8 @@ export class RequesterSide {
 
   async attach(job: JobId, target: Job.AttachTarget): Promise<Job.Attachment> {
     this.parts.stopping.signal.throwIfAborted()
-    const { client, events } = this.parts
-    return await attachTo(await this.findJob(job), target, { client, emit: (event) => events.emit(event) })
+    const { client, files, events } = this.parts
+    return await attachTo(await this.findJob(job), target, { client, files, emit: (event) => events.emit(event) })
   }
 
   async openPort(job: JobId, target: Job.PortTarget): Promise<Duplex> {

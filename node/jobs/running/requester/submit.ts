@@ -335,6 +335,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       subdir,
       localMounts: localMountsOf(submission),
       marksStderr,
+      stdin: submission.stdin,
       pathVariables: pathVariablesOf(submission)
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })

@@ -1,5 +1,7 @@
+import { PassThrough } from 'node:stream'
 import test from 'ava'
 import type { Effect } from '../../../../protocol/effects.ts'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Driver, DriverExit, DriverOptions } from '../../runtime/driver.ts'
 import { epoch, JOB, lease } from '../_fakes.ts'
 import type { LeaseFiles } from './files.ts'
@@ -13,7 +15,8 @@ function testProgram(
   env: Record<string, string>,
   errors: Error[] = [],
   requester = 'asker',
-  exit: Partial<DriverExit> = {}
+  exit: Partial<DriverExit> = {},
+  features: string[] = []
 ) {
   const done: string[] = []
   const driver: Driver = {
@@ -26,6 +29,7 @@ function testProgram(
       summary: 'exit code 0',
       ...exit
     }),
+    input: new PassThrough(),
     begin: () => void done.push('begin'),
     stop: async () => {
       done.push('stop')
@@ -36,7 +40,7 @@ function testProgram(
     done.push(`${held === true ? 'held' : 'started'} as rank ${own?.['PET_NODE_RANK']}`)
     return driver
   }
-  const files = { programLog: '/tmp/program.log', rankLog: '/tmp/rank.log', beginLog: async () => {} }
+  const files = { programLog: '/tmp/program.log', rankLog: '/dev/null', beginLog: async () => {} }
   const program = new LeaseProgram({
     root: '',
     self: 'me',
@@ -51,15 +55,17 @@ function testProgram(
         if (error !== undefined) throw error
         return env
       },
-      followLog: () => undefined as never
+      followLog: () => undefined as never,
+      readInput: () => undefined as never
     },
+    awaitsInput: async () => false,
     files: files as unknown as LeaseFiles,
     image: { settings: async () => undefined },
     network: {
       members: ['other', 'me'].map((peer, rank) => ({ peer, name: '', rank, address: `100.64.0.${rank + 1}` })),
       peerAt: (address) => (address === '100.64.0.1' ? 'other' : undefined)
     },
-    info: () => ({ requester, driver: 'other' }),
+    info: () => ({ requester, driver: 'other', features }),
     isAheadOfRay: () => false,
     jobIdEnv: { SWARM_JOB: JOB, SWARM_TRACE: 'trace' },
     signal: new AbortController().signal,
@@ -103,6 +109,12 @@ test('a program starts although its line to the requester breaks several times, 
 test('a node that cannot read the variables of its own job does not try for ever', async (t) => {
   const own = testProgram({}, [new Error('ENOENT')], 'me')
   await t.throwsAsync(own.run(), { message: 'ENOENT' })
+})
+
+test('a stopped background process fails only a strict job', async (t) => {
+  const exit = { hasUnfinishedBackground: true }
+  t.like(await testProgram({}, [], 'asker', exit, [Feature.strict]).run(), { exitCode: 125, reasonCode: 'background' })
+  t.like(await testProgram({}, [], 'asker', exit).run(), { exitCode: 0, cause: 'succeeded' })
 })
 
 test('the provider whose memory ran out is named, also if the program ran on another', async (t) => {

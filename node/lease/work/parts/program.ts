@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Feature } from '../../../../protocol/fit/features.ts'
+import { Feature, isStrict } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
 import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../protocol/messages/messages.ts'
@@ -15,6 +15,8 @@ import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/logs/live-log.ts'
 import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
+import type { InputKind } from '../../../files/transfer/job-input.ts'
+import { DIFFERENCE_NOTE, INPUT_NOTE } from '../../../files/transfer/log-notes.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
 import { isMapWorker } from '../../image/map-worker.ts'
@@ -24,6 +26,7 @@ import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseImage } from './image.ts'
+import { feedInput } from '../../runtime/input.ts'
 import type { LeaseMpi } from '../../mpi/launch.ts'
 import type { LeaseNetwork } from './network.ts'
 import { RankLogs } from '../../runtime/rank-logs.ts'
@@ -47,14 +50,15 @@ import { Watchdog } from '../../../files/job-api/watchdog.ts'
  */
 const KILLED_EXIT_CODE = 137
 
-const UNFINISHED_BACKGROUND = {
-  cause: EndCause.failed,
+/** Why a program that exited with 0 did not run as it would have locally. */
+type Difference = Required<Pick<Outcome, 'reasonCode' | 'detail'>>
+const DIFFERS_EXIT_CODE = 125
+
+const UNFINISHED_BACKGROUND: Difference = {
   reasonCode: ReasonCode.background,
-  exitCode: 125,
-  signal: '',
   detail:
     'idle background processes were stopped; end the script with `wait` for those that have work, and `kill` the others'
-} as const
+}
 
 /** The initial and maximum delay of the exponential backoff for fetching the program's variables. */
 const RETRY_MS = 100
@@ -71,7 +75,9 @@ export interface LeaseProgramOptions
     'self' | 'effect' | 'info' | 'isAheadOfRay' | 'jobIdEnv' | 'signal' | 'emit' | 'timeStep' | 'root'
   > {
   ray: Pick<RayNode, 'startDriver'>
-  client: Pick<TransferClient, 'fetchEnv' | 'followLog'>
+  client: Pick<TransferClient, 'fetchEnv' | 'followLog' | 'readInput'>
+  /** See `Privileged.awaitsInput`. */
+  awaitsInput: () => Promise<boolean>
   files: LeaseFiles
   /** Whether the sandbox can give a job its user's paths. */
   canMountPaths?: boolean
@@ -107,6 +113,7 @@ export class LeaseProgram {
   #rank: number | undefined
   #hasHandledStop = false
   #hasSucceeded = false
+  #missingInput: Difference | undefined
   /** The prestarted process, if any. */
   #prestarted: Promise<Driver | undefined> | undefined
 
@@ -233,15 +240,52 @@ export class LeaseProgram {
     if (features?.includes(Feature.slurm)) this.addVariables({ SLURM_JOB_END_TIME: String(endsAt) })
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
-    const exit = await Promise.race([this.#driver.exited, this.#killWhenHung()])
+    const ended = new AbortController()
+    this.#feed(this.#driver, ended.signal).catch(() => {})
+    const exit = await Promise.race([this.#driver.exited, this.#killWhenHung()]).finally(() => ended.abort())
     this.watchdog.close()
     this.#hasHandledStop = exit.hasHandledStop === true
     await this.#options.onExit?.()
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
-    const outcome = outcomeOf(exit, peer)
+    const outcome = await this.#judge(outcomeOf(exit, peer), exit)
     this.#hasSucceeded = outcome.cause === EndCause.succeeded && !this.#options.signal.aborted
     emit('program:ended', { exitCode: outcome.exitCode, cause: outcome.cause, ...rank })
     return outcome
+  }
+
+  /** A strict job fails if its program has succeeded under other conditions than locally. */
+  async #judge(outcome: Outcome, exit: DriverExit): Promise<Outcome> {
+    const background = exit.hasUnfinishedBackground === true ? UNFINISHED_BACKGROUND : undefined
+    const difference = this.#missingInput ?? background
+    if (difference === undefined || outcome.cause !== EndCause.succeeded) return outcome
+    if (isStrict(this.#options.info() ?? {}))
+      return { ...outcome, ...difference, cause: EndCause.failed, exitCode: DIFFERS_EXIT_CODE }
+    if (background !== undefined) await this.say(DIFFERENCE_NOTE + background.detail).catch(() => {})
+    return outcome
+  }
+
+  /** As with mpirun and torchrun, only rank 0 gets the input. */
+  async #inputKind(rank = 0): Promise<InputKind | undefined> {
+    return rank === 0 ? (await this.fields()).stdin : undefined
+  }
+
+  async #feed({ input }: Driver, signal: AbortSignal): Promise<void> {
+    const { client, effect, awaitsInput } = this.#options
+    const kind = await this.#inputKind(this.#rank)
+    if (kind === undefined) return
+    const say = async (line: string): Promise<void> => await this.say(line).catch(() => {})
+    await feedInput({
+      kind,
+      pipe: input,
+      isAwaited: awaitsInput,
+      read: (offset) => client.readInput(effect.requester, effect.job, effect.attempt, offset, signal),
+      say: async (text) => await say(INPUT_NOTE + text),
+      onMissing: async (detail) => {
+        this.#missingInput = { reasonCode: ReasonCode.input, detail }
+        await say(DIFFERENCE_NOTE + detail)
+      },
+      signal
+    })
   }
 
   /** Does not wait for the exit, since a process that hangs in a GPU driver may survive SIGKILL. */
@@ -288,6 +332,7 @@ export class LeaseProgram {
     const endsWithCommand = info()?.features?.includes(Feature.slurm) === true || isMapWorker(command)
     return await ray.startDriver({
       held,
+      hasInput: (await this.#inputKind(rank)) !== undefined,
       backgroundMark: endsWithCommand ? undefined : randomUUID(),
       waitsForRay: this.#options.isAheadOfRay(),
       argv: withProjectPaths(this.#options.mpi?.command(command) ?? command, surroundings.env),
@@ -397,7 +442,6 @@ export class LeaseProgram {
 /** Converts a program's exit into an outcome. `peer` is the provider on which the cause occurred. */
 function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
   const { code, signal, oomKilled, summary, lastLines } = exit
-  if (exit.hasUnfinishedBackground === true) return { ...UNFINISHED_BACKGROUND, peer, lastLines }
   const cause = code === 0 ? EndCause.succeeded : oomKilled ? EndCause.outOfMemory : EndCause.failed
   return {
     cause,

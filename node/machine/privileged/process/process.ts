@@ -69,6 +69,7 @@ export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'p
     guardMemory: (name, reservation) => sandboxes.guard.watch(name, name, reservation),
     usage: async (name) => await sandboxes.get(name).usage(),
     activity: async () => ({ commands: [], sockets: [] }),
+    awaitsInput: async (name) => await sandboxes.get(name).supervisor.awaitsInput(),
     diskUsageMib: async (name) => await sandboxes.get(name).layout.diskUsageMib(),
     destroy: (name) => sandboxes.destroy(name),
     sweep: (keep) => sandboxes.sweep(keep)

@@ -1,6 +1,6 @@
 /** The node's client for `supervisor/`, the program that starts, monitors and kills the processes of one sandbox. */
 import type { ChildProcess } from 'node:child_process'
-import { closeSync, constants as files, openSync } from 'node:fs'
+import { closeSync, constants as files, fstatSync, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { constants } from 'node:os'
 import { createInterface } from 'node:readline'
@@ -40,6 +40,7 @@ export class Supervisor {
   readonly #pending = new Map<number, (message: Message) => void>()
   readonly #exitHandlers = new Map<number, (code: number) => void>()
   #lastId = 0
+  #inputInode = 0
   #hasEnded = false
 
   constructor(python: string, name: string) {
@@ -91,7 +92,7 @@ export class Supervisor {
   async spawn({ stdin, stdout, stderr, ...program }: Program): Promise<SandboxProcess> {
     encodeEnvironment(program.env)
     // Outputs with the same log share a pipe, which keeps their order.
-    const streams = [stdin ?? 'stdin', stdout, stderr ?? (stdout === 'pipe' ? 'ignore' : stdout)]
+    const streams = [stdin === 'ignore' ? stdin : 'stdin', stdout, stderr ?? (stdout === 'pipe' ? 'ignore' : stdout)]
     const piped = [...new Set(streams)].filter((stream) => stream !== 'ignore')
     const { pipes } = await this.ask<{ pipes: number[] }>({ verb: 'pipes', count: piped.length })
     const sockets = new Map<string, Socket>()
@@ -101,6 +102,7 @@ export class Supervisor {
       for (const [index, stream] of piped.entries()) {
         const writable = stream === 'stdin'
         const fd = await this.#open(pipes[index] ?? -1, writable ? files.O_WRONLY : files.O_RDONLY)
+        if (writable && stdin === 'pipe') this.#inputInode = fstatSync(fd).ino
         if (!writable && stream !== 'pipe') flushes.push(logFrom(fd, stream))
         else
           sockets.set(
@@ -113,7 +115,7 @@ export class Supervisor {
       const oomKillsAtStart = this.oomKills
       const exited = new Promise<number>((resolve) => this.#exitHandlers.set(id, resolve)).then((code) => {
         this.#exitHandlers.delete(id)
-        input?.destroy()
+        if (stdin !== 'pipe') input?.destroy()
         // A program whose output was lost has not succeeded.
         const isOutputLost = flushes.map((flush) => flush()).includes(false) && code === 0
         return {
@@ -133,6 +135,10 @@ export class Supervisor {
       for (const socket of sockets.values()) socket.destroy()
       throw error
     }
+  }
+
+  async awaitsInput(): Promise<boolean> {
+    return (await this.ask<{ isAwaited: boolean }>({ verb: 'readers', inode: this.#inputInode })).isAwaited
   }
 
   /**

@@ -76,7 +76,8 @@ export function enter(
 ): Promise<StartedProgram> {
   const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdin, stdout, stderr } = program
   const [python = '', ...args] = task === 'serve' ? argv : [tool('python3'), ...argv]
-  const enterArgs = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
+  const enterTask = stdin === 'pipe' ? 'feed' : task
+  const enterArgs = [enterTask, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
   // Only the task 'serve', which runs Swarm's own shell or SSH server, needs site packages. Without them, Python starts
   // in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
@@ -137,7 +138,7 @@ export interface StartSpec {
   argv: string[]
   /** The encoded environment (see `encodeEnvironment`), which is sent over `ENV_FD`. */
   env: string
-  stdin?: 'ignore' | undefined
+  stdin?: ExecSpec['stdin'] | undefined
   /** Path of a host file, a descriptor that the caller still owns, 'pipe' (for stdout only) or 'ignore'. */
   stdout: string | number
   stderr: string | number

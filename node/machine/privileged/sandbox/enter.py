@@ -11,7 +11,7 @@ environment and takes its confirmation, and descriptor 4 gives it the filter of 
 With `userns` it is root only in a user namespace, and starts in a copy of the host's mount namespace. It becomes the job's user
 by joining the user namespace of descriptor 5.
 
-The task is `run`, `find`, which only looks for the program, or `serve`. Then the program is a file of Swarm's on the host whose
+The task is `run`, `feed`, which runs it with a pipe on stdin, `find`, which only looks for the program, or `serve`. Then the program is a file of Swarm's on the host whose
 function `main` runs here, and its arguments are further folders with modules. It imports everything before, so the job's root
 folder needs no Python.
 """
@@ -23,7 +23,7 @@ import errno
 import os
 import sys
 
-ENVIRONMENT, FILTER, USER_NAMESPACE = 3, 4, 5
+ENVIRONMENT, FILTER, USER_NAMESPACE, INPUT_WRITER = 3, 4, 5, 9
 # The mount namespace comes last, because /proc is the host's until then.
 NAMESPACES = ("net", "ipc", "uts", "cgroup", "time", "mnt")
 SET_PARENT_DEATH_SIGNAL, SET_SECCOMP, DROP_BOUNDING, SET_NO_NEW_PRIVILEGES = 1, 22, 24, 38
@@ -193,12 +193,30 @@ def become(argv, environment):
     sys.exit(NOT_FOUND if is_missing else NOT_EXECUTABLE)
 
 
-def fork_and_wait() -> None:
+def make_input_pipe() -> int:
+    """Returns the reading end. Node cannot receive a descriptor, so it opens the other end through /proc."""
+    readable, writable = os.pipe()
+    # For programs that open /dev/stdin as the job's user.
+    os.fchmod(readable, 0o644)
+    os.dup2(writable, INPUT_WRITER)
+    os.close(writable)
+    return readable
+
+
+def fork_and_wait(input_pipe: "int | None") -> None:
     """Returns in the child. The parent ends as the child does: nsenter would turn a signal that it ignores into exit code 1."""
     try:
         child = os.fork()
     except OSError as error:
         sys.exit(f"cannot start a process in the sandbox: {error.strerror}")
+    if input_pipe is not None:
+        if child == 0:
+            os.dup2(input_pipe, 0)
+        else:
+            # The node closes this socket once it has the pipe.
+            os.read(0, 1)
+        os.close(input_pipe)
+        os.close(INPUT_WRITER)
     if child == 0:
         return
     signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -213,7 +231,7 @@ def fork_and_wait() -> None:
 
 
 def main(level, task, pid, started, root, user, groups, folder, *argv):
-    fork_and_wait()
+    fork_and_wait(make_input_pipe() if task == "feed" else None)
     module = load(*argv) if task == "serve" else None
     try:
         if level == "userns":

@@ -3,12 +3,14 @@
  * environment of its own.
  */
 import { closeSync } from 'node:fs'
+import { PassThrough } from 'node:stream'
 import { IMAGE_ROOT } from '../mounts/attach.ts'
 import type { ProcessGroups } from '../cgroup.ts'
 import { enter, sandboxProcess, type StartedProgram } from './child.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import { isEnding } from '../host/process-table.ts'
+import type { InputPipe } from './input-pipe.ts'
 import { type LogPipe, openLogPipes } from './log-pipe.ts'
 import type { Sandbox } from './sandbox.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
@@ -23,7 +25,8 @@ export async function execIn(
   uid: number,
   { init, program: firstProgram, process: firstProcess, groups }: Sandbox,
   spec: ExecSpec,
-  cgroups: ProcessGroups
+  cgroups: ProcessGroups,
+  inputPipe: InputPipe
 ): Promise<SandboxProcess> {
   const sandboxEndedError = (cause?: unknown): PrivilegedError =>
     new PrivilegedError('no-sandbox', `the sandbox of job ${names.name} has ended`, cause)
@@ -54,11 +57,12 @@ export async function execIn(
     }
   }
   const running = sandboxProcess(started, started.program())
+  const stdin = spec.stdin === 'pipe' ? (inputPipe.open(started.child) ?? new PassThrough().resume()) : running.stdin
   const exited = running.exited.then(async (status) => {
     if (status.signal === 'SIGKILL' && isEnding(init)) await firstProcess.exited
     const isLogComplete = [...pipes.values()].map(({ flush }) => flush()).every(Boolean)
     // A program whose output was lost has not succeeded.
     return isLogComplete || status.code !== 0 ? status : { ...status, code: null, signal: 'SIGPIPE' as const }
   })
-  return { ...running, exited }
+  return { ...running, stdin, exited }
 }

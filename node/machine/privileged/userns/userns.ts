@@ -139,6 +139,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     oomKills: async (name) => get(name).processes.oomKills(),
     activity: async (name) => await get(name).job.activity(),
     usage: async (name) => get(name).job.usage(),
+    awaitsInput: async (name) => await get(name).job.awaitsInput(),
     diskUsageMib: async (name) => await get(name).job.diskUsageMib(),
 
     destroy,

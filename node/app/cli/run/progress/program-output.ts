@@ -6,8 +6,10 @@ import { GAP_PATTERN, LogCursor, MAX_GAP_LINE_BYTES, MISSING_END_LINE } from '..
 import { StreamSplitter } from '../../../../files/logs/log-marks.ts'
 import {
   DEBUGGER_NOTE,
+  DIFFERENCE_NOTE,
   HUB_NOTE,
   IDLE_NOTE,
+  INPUT_NOTE,
   NOTE,
   SAVING_NOTE,
   VOLUME_NOTE
@@ -18,7 +20,7 @@ import { type LogPrinter, RANK_PREFIX } from '../../../job-text/labels.ts'
 /** This much of an unfinished line stays buffered, since a provider's note may start in it. No note is longer. */
 const MAX_NOTE_BYTES = 8 * 1024
 /** The prefixes of the provider notes that can appear after the program's output has begun. */
-const LATER_NOTES = [SAVING_NOTE, HUB_NOTE, VOLUME_NOTE, DEBUGGER_NOTE, IDLE_NOTE]
+const LATER_NOTES = [SAVING_NOTE, HUB_NOTE, VOLUME_NOTE, DEBUGGER_NOTE, IDLE_NOTE, INPUT_NOTE, DIFFERENCE_NOTE]
 
 /**
  * @param notes receives the provider's notes

@@ -36,6 +36,8 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   inPlace?: InPlace | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
+  /** Called when the job has ended, before any question about its result. */
+  onEnded?: () => void
   /** Called when the user detaches, and resolves with the exit code. The default prints how to reattach. */
   onLeft?: () => Promise<number>
 }
@@ -110,6 +112,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
+    options.onEnded?.()
     meter.show(view)
     throwIfRefused(view)
     const exitCode = await finish(options, view, outage.hasCanceled)

@@ -21,7 +21,7 @@ const DATA_ONLY_VERBS = [
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
   ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'activity', 'diskUsageMib'] as const),
   ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const),
-  ...(['attachShared', 'attachLocalPaths', 'raiseReadahead'] as const)
+  ...(['attachShared', 'attachLocalPaths', 'raiseReadahead', 'awaitsInput'] as const)
 ]
 
 /** This many paths of maximum length fit into one request. */
@@ -35,7 +35,7 @@ export function connectMonitor({ device }: Pick<PrivilegedOptions, 'device'> = {
     ...(Object.fromEntries(dataOnlyMethods) as Pick<PrivilegedAt<'full'>, (typeof DATA_ONLY_VERBS)[number]>),
     level: 'full',
     createSandbox: (spec) => client.spawn(spec.name, 'createSandbox', [spec]),
-    exec: (name, spec) => client.spawn(name, 'exec', [name, spec]),
+    exec: (name, spec) => client.spawn(name, 'exec', [name, spec], spec.stdin === 'pipe'),
     build: (spec) => client.spawn(spec.name, 'build', [spec]),
     connect: (name, ...rest) => client.connect(name, rest),
     listen: (name, ...rest) => client.listen(name, rest),
@@ -65,7 +65,7 @@ class Client {
     return this.#connection.start<T>({ verb, device: this.#device, args }).result
   }
 
-  async spawn(name: JobName, verb: string, args: unknown[]): Promise<SandboxProcess> {
+  async spawn(name: JobName, verb: string, args: unknown[], keepsStdin = false): Promise<SandboxProcess> {
     const connection = this.#connection
     const exitStatus = Promise.withResolvers<Awaited<SandboxProcess['exited']>>()
     const { id, result } = connection.start<SentProcess>(
@@ -82,7 +82,7 @@ class Client {
     trackSandboxed(sent.pid, exited)
     void exited.then(() => {
       connection.listeners.delete(id)
-      stdin.destroy()
+      if (!keepsStdin) stdin.destroy()
     })
     const kill = (signal: NodeJS.Signals): void => this.#notify('kill', id, signal)
     return { pid: sent.pid, stdin, ...(sent.stdout && { stdout: this.#outputStream(name, sent.stdout) }), exited, kill }

@@ -17,6 +17,7 @@ from typing import Any
 
 import broker
 import confine
+import readers
 import spawner
 import tree
 from spawner import tell
@@ -92,6 +93,11 @@ class Supervisor:
                 self.spawn(line, request["stdio"])
             elif request["verb"] == "pipes":
                 tell(id=request["id"], pipes=[self.make_pipe() for _ in range(request["count"])])
+            elif request["verb"] == "readers":
+                pids = [each.pid for each in tree.descendants()]
+                with tree.reading_as(self.config.get("uid")):
+                    is_awaited = readers.is_awaited(request["inode"], pids)
+                tell(id=request["id"], isAwaited=is_awaited)
             elif request["verb"] == "evict":
                 self.evict(self.memory(tree.descendants())[1])
                 tell(id=request["id"])
