@@ -77,6 +77,8 @@ export interface JobSpec {
   earlierStages?: Stage[]
   /** Members can run code in each other's sandboxes, so the plan warns about strangers. */
   trustsMembers?: boolean
+  /** Set if the job should run at its user's paths. Providers that cannot mount them are ranked last. */
+  inPlace?: true
 }
 
 /** A job that must succeed before another is offered. */

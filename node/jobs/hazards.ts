@@ -1,5 +1,4 @@
 /** Warnings about what the members saw a program do, which can make its result wrong although it exits with 0. */
-import { Feature } from '../../protocol/fit/features.ts'
 import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/messages/end.ts'
 import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
 import type { JobRecord } from '../files/transfer/job-files.ts'
@@ -8,10 +7,7 @@ import type { JobView } from './job.ts'
 /** Providers choose the names. */
 const printable = (path: string): string => path.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
 
-export function hazardsOf(
-  job: Job,
-  { appendedTo = [], localPathWarning }: Pick<JobRecord, 'appendedTo' | 'localPathWarning'> = {}
-): JobView['hazards'] {
+export function hazardsOf(job: Job, { appendedTo = [] }: Pick<JobRecord, 'appendedTo'> = {}): JobView['hazards'] {
   // Earlier attempts count, since a restart restores their files.
   const paths = new Set(Object.values(job.ends).flatMap(({ end }) => end.observed?.databases ?? []))
   const hazards: JobView['hazards'] = [...paths].slice(0, MAX_DATABASES).map((reported) => {
@@ -32,13 +28,5 @@ export function hazardsOf(
     const warning = `the ${ends.length} providers never connected to each other, so each launcher ran alone. Remove single-node settings such as --standalone, and keep PYTHONPATH. If this is intended, pass --env WORLD_SIZE=1`
     hazards.push({ code: 'never-connected', warning })
   }
-  if (localPathWarning !== undefined && lacksLocalPath(job))
-    hazards.push({ code: 'local-path', warning: localPathWarning })
   return hazards.length === 0 ? undefined : hazards
-}
-
-function lacksLocalPath({ plan, gangs }: Job): boolean {
-  const members = Object.values(gangs).flatMap((gang) => gang.members.map(({ peer }) => peer))
-  const used = plan.filter(({ role, peer }) => role === 'member' || members.includes(peer))
-  return used.some(({ versions }) => versions.features?.includes(Feature.inPlace) !== true)
 }

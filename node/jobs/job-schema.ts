@@ -28,9 +28,7 @@ const CachedModelsField = z
 const HazardsField = z
   .array(
     z.object({
-      code: z
-        .string()
-        .describe('`never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added'),
+      code: z.string().describe('`never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added'),
       path: z.string().optional(),
       warning: z.string()
     })

@@ -87,6 +87,10 @@ export function isStrict({ features }: { features?: readonly string[] | undefine
   return features?.includes(Feature.strict) === true
 }
 
+export function mountsPaths({ features }: Pick<Versions, 'features'>): boolean {
+  return features?.includes(Feature.inPlace) === true
+}
+
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {
   return features?.includes(Feature.conda) === true
 }

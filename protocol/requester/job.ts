@@ -46,6 +46,8 @@ export interface PlanRow {
   relation?: Relation
   /** Set in a private network. Texts then call a `stranger` a member. */
   isNetworkMember?: true
+  /** Set if the job runs in place, and this provider cannot mount its paths. */
+  lacksPaths?: true
   /** The image that the provider had attested at planning time. */
   attestedImage?: string
   units: UnitId[]

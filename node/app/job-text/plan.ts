@@ -62,6 +62,12 @@ export function dataLines(rows: readonly PlanRow[]): string[] {
   return names.length === 0 ? [] : [`the program starts once all its data has been transferred to ${listed(names)}`]
 }
 
+function pathLines(rows: readonly PlanRow[]): string[] {
+  const names = rows.filter(({ role, lacksPaths }) => role !== 'reserve' && lacksPaths).map(({ name }) => plain(name))
+  if (names.length === 0) return []
+  return [`${listed(names)} cannot mount your paths, so the job has another working directory and $HOME there`]
+}
+
 function syncLine(mode: string, rows: readonly PlanRow[]): string {
   if (rows.filter(({ role }) => role === 'member').length === 1) return '--sync has no effect on one provider'
   const behavior =
@@ -167,6 +173,7 @@ export function planNotes(
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`
     ),
+    ...pathLines(rows),
     ...splitNotes(planned, rows),
     ...linkLines(rows),
     ...volumeLines(rows),

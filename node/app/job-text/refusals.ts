@@ -17,7 +17,6 @@ import { ownValue } from '../../../protocol/own-value.ts'
 
 /** Explanations of a missing feature, by what the provider has instead, or else by the feature. */
 const MISSING_FEATURES: Readonly<Record<string, string>> = {
-  pwd: 'cannot give a job your paths: it has the process sandbox, or its Linux is too old; run the job without --in-place',
   volumes:
     'keeps no volumes: its owner has disabled them, it runs without root, or its Linux is too old; remove --volume',
   [SHARED_FOR_TRUSTED]:

@@ -11,6 +11,7 @@ import { readEnvironment } from './job/environment.ts'
 import { readExtras } from './job/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { type LabelOf, flagLabel, readNeeds, withoutReplacedRange } from './job/needs.ts'
+import { isHomeOrAbove } from './job/source.ts'
 import type { RunFlags } from './job/submission.ts'
 import { jobWithoutUnset, type UnreadFiles } from './job/unset.ts'
 import type { Conversion } from './task-files/conversion.ts'
@@ -73,7 +74,7 @@ export function jobParts(
 ): JobFileParts {
   const folder = dirname(file)
   const label: LabelOf = (key) => at([(JOB_FIELDS as Record<string, Field>)[key]?.inFiles ?? key])
-  const flags = flagsOf(value, folder)
+  const flags = { workingDir: isHomeOrAbove(folder, callerEnv) ? 'none' : folder, ...flagsOf(value, folder) }
   // Validate now, so that errors include the line number. These are parsed again after the command-line flags are
   // merged.
   readNeeds(flags, label)
@@ -110,7 +111,7 @@ function flagsOf(file: JobFile, folder: string): RunFlags {
       ? []
       : [[flag, kind.flagOf?.(fileValue, folder) ?? fileValue]]
   })
-  return { workingDir: folder, ...(Object.fromEntries(entries) as RunFlags) }
+  return Object.fromEntries(entries) as RunFlags
 }
 
 /**

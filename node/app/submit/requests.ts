@@ -14,6 +14,7 @@ import { type Described, describeJob, describeWorkload, type JobRequest, working
 import { jobParts } from './job-file.ts'
 import { excludeFromUploads, type OnRefused } from '../../files/ignored-results.ts'
 import { homeResults, outputFolder } from './job/result-folder.ts'
+import { isHomeOrAbove } from './job/source.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
 import { type StudyBody, studyBody } from './study/study-file.ts'
@@ -72,8 +73,8 @@ export async function requestedMap(
 ) {
   if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
   const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), mapOptions)
-  const dir = body.dir || folder
-  const onRefused = await excludeFromUploads(body.output, dir, folder)
+  const dir = body.dir || (isHomeOrAbove(folder, env) ? '' : folder)
+  const onRefused = await excludeFromUploads(body.output, dir === '' ? [] : dir, folder)
   return { ...described, onRefused, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
 }
 

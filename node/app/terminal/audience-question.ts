@@ -8,7 +8,7 @@ export async function askAudience(err: Sink, title: string, timeoutMs: number): 
   err.line(err.colors.bold(title))
   err.line('  1  mine: this machine and those added with `swarm own add`')
   err.line("  2  friends: your own and your friends' machines")
-  err.line('  3  anyone, including strangers')
+  err.line('  3  anyone, including strangers, who see the paths of your project and your home')
   const choices = { 1: 'mine', 2: 'friends', 3: ANYONE, mine: 'mine', friends: 'friends', anyone: ANYONE }
   return await askConsent(err, '1, 2 or 3? [2]', choices, 'friends', AbortSignal.timeout(timeoutMs))
 }

@@ -39,8 +39,6 @@ export interface PackedGroup extends Run, ListedGroup {
 
 export interface Found {
   secrets: Finding[]
-  /** The files that have the project's absolute path. */
-  withLocalPath: string[]
 }
 
 /**

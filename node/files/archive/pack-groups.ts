@@ -10,8 +10,6 @@ import { crc32 } from 'node:zlib'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
-import { originalPath } from './ignore-files.ts'
-import { hasLocalPath } from './include/local-path.ts'
 import {
   type CachedArchive,
   type Found,
@@ -139,7 +137,6 @@ export class GroupPacker {
     this.#count(loaded)
     for (const { path, bytes } of this.#searches ? loaded.filter(({ type }) => type === 'file') : []) {
       addSecrets(group, dir, path, secretsIn(bytes))
-      if (hasLocalPath(originalPath(dir), path, bytes)) foundIn(group).withLocalPath.push(path)
     }
     return loaded.length === 0 ? [] : [compressGroup(loaded)]
   }
@@ -225,7 +222,7 @@ export class GroupPacker {
 }
 
 function foundIn(group: PackedGroup): Found {
-  return (group.found ??= { secrets: [], withLocalPath: [] })
+  return (group.found ??= { secrets: [] })
 }
 
 function addSecrets(group: PackedGroup, dir: string, path: string, secrets: Secrets | undefined): void {

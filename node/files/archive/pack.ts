@@ -13,7 +13,6 @@ import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { digestOfGroups } from './patch/archive-digest.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
-import { originalPath } from './ignore-files.ts'
 import { archiveBytesOf, groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
 import { BaseArchive, CachedArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
@@ -22,7 +21,6 @@ import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
-import { localPathWarnings } from './include/local-path.ts'
 import { type Finding, secretsOfCommit } from './secret-search.ts'
 import { type Repository, uploadRoot } from './upload-root.ts'
 
@@ -152,8 +150,6 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier }, options)
     const found = packer.groups.flatMap((group) => group.found ?? [])
     const secrets = [...found.flatMap((each) => each.secrets), ...secretsOfCommit(dir, repository)]
-    const withLocalPath = found.flatMap((each) => each.withLocalPath)
-    warnings.push(...localPathWarnings(originalPath(dir), withLocalPath))
     return {
       ...stored,
       files: written.files,

@@ -158,12 +158,10 @@ export interface JobRecord {
   strict?: true
   /** Set if lost files do not make the result incomplete. */
   acceptsLoss?: true
-  /** Set for `--in-place`. */
+  /** Set if the job runs in place. */
   inPlace?: true
   /** Where the upload and the home directory lie on the user's machine. */
   localPaths?: { project: string; home: string }
-  /** Names uploaded files that hold the project's path. It is shown if a provider does not give the job that path. */
-  localPathWarning?: string
   /** Where rows of an earlier attempt may repeat: Ray Data's directories, which end in `/`, and files. */
   appendedTo?: string[]
   /**

@@ -4,11 +4,10 @@ import type { Contacts } from '../../../protocol/contacts.ts'
 import { startDir, withProjectPaths, withProjectUrls } from '../../lease/sandbox/start-dir.ts'
 import { decodeFields, encodeFields, withLocalPaths, withoutOptionalPaths } from '../../lease/work/private-fields.ts'
 import { inPlaceProblem } from './in-place.ts'
-import { expectsLocalPath, localMountsOf, mayLearnLocalPath } from './local-paths.ts'
+import { localMountsOf, mayLearnLocalPath } from './local-paths.ts'
 
 const localPaths = { project: '/home/ann/a $& b', home: '/home/ann' }
 const CONTACTS: Contacts = { mine: ['own'], friends: { ben: 'ben' }, banned: [] }
-const ONLY_FRIENDS = [{ label: '', group: 'friends' as const, names: [], peers: [] }]
 
 test('the members of a job learn the path only if none of them is a stranger', (t) => {
   t.true(mayLearnLocalPath(CONTACTS, ['own', 'ben']))
@@ -54,14 +53,4 @@ test('a path that no provider may give refuses only a job that runs in place', (
   t.regex(inPlaceProblem({ ...job, inPlace: true })?.join() ?? '', /\/usr\/src\/app is in \/usr.*without --in-place/)
   t.regex(inPlaceProblem({ inPlace: true, env: {} })?.join() ?? '', /uploads no directory/)
   t.regex(inPlaceProblem({ inPlace: true, localPaths, env: { HOME: '/tmp' } })?.join() ?? '', /remove HOME/)
-})
-
-test('the path is expected only if nothing that is known at the submission can prevent it', (t) => {
-  t.true(expectsLocalPath({ localPaths }, CONTACTS, ONLY_FRIENDS))
-  t.true(expectsLocalPath({ localPaths }, { ...CONTACTS, isPrivate: true }, []))
-  t.true(expectsLocalPath({ localPaths, inPlace: true }, CONTACTS, []))
-  t.false(expectsLocalPath({ localPaths }, CONTACTS, []))
-  t.false(expectsLocalPath({ localPaths }, CONTACTS, [{ label: '', names: [], peers: ['eve'] }]))
-  t.false(expectsLocalPath({ localPaths, image: 'python' }, CONTACTS, ONLY_FRIENDS))
-  t.false(expectsLocalPath({ localPaths, volume: 'all:/home' }, CONTACTS, ONLY_FRIENDS))
 })

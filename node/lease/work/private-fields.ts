@@ -37,6 +37,8 @@ export interface PrivateFields {
   subdir: string
   /** The user's paths, which the job gets too. Undefined if absent or invalid. */
   localMounts: LocalMounts | undefined
+  /** Set if the job must not start without a path that it names, because nobody has confirmed its plan. */
+  needsNamedPaths: boolean
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   aliases: EnvironmentAliases | undefined
@@ -97,7 +99,9 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(fields.stdin && { [Reserved.stdin]: fields.stdin }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
-    ...(fields.localMounts && { [Reserved.localMounts]: encodeLocalMounts(fields.localMounts) }),
+    ...(fields.localMounts && {
+      [Reserved.localMounts]: encodeLocalMounts(fields.localMounts, fields.needsNamedPaths)
+    }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
@@ -127,6 +131,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     get localMounts() {
       return decodeLocalMounts(env[Reserved.localMounts] ?? '')
     },
+    needsNamedPaths: new URLSearchParams(env[Reserved.localMounts]).has('required'),
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
     },
@@ -143,8 +148,8 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
   }
 }
 
-function encodeLocalMounts({ project, home }: LocalMounts): string {
-  return String(new URLSearchParams({ project, ...omitUndefined({ home }) }))
+function encodeLocalMounts({ project, home }: LocalMounts, isRequired = false): string {
+  return String(new URLSearchParams({ project, ...omitUndefined({ home }), ...(isRequired && { required: '' }) }))
 }
 
 function decodeLocalMounts(text: string): LocalMounts | undefined {

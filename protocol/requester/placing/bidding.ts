@@ -16,6 +16,7 @@ import { restartsOf } from '../losses.ts'
 import { refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, isRuledOut, type PlanChoice } from './plan.ts'
 import { awaitsCheaperBid, lookUpOthers } from './cheapest.ts'
+import { awaitsMountingBid } from './local-paths.ts'
 import { awaitsPreferredBid } from './packing.ts'
 import { poolFunnel } from './pools.ts'
 import { funnelOf } from '../state.ts'
@@ -166,6 +167,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
       awaitsWantedBids(transition, job, bids) ||
       awaitsLessLoadedBid(transition, job, choice) ||
       awaitsPreferredBid(transition, job, choice.ranked?.slice(0, choice.nodes) ?? []) ||
+      awaitsMountingBid(transition, job, choice.ranked?.slice(0, choice.nodes) ?? []) ||
       awaitsVolumeHolder(transition, job, choice))
   )
     return transition.timer(BID_GRACE_MS, id, 'window')

@@ -39,7 +39,7 @@ const CLEANUP_RETRY_MS = 500
 /** About every five minutes. */
 const SPLIT_EVERY_ATTEMPTS = 7
 const STRANGERS_NOT_ASKED =
-  "strangers' machines were not asked; make a friend with `swarm invite NAME`, or allow strangers, who can read the job, with --only anyone"
+  "strangers' machines were not asked; make a friend with `swarm invite NAME`, or allow strangers, who can read the job and its paths, with --only anyone"
 
 export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel: Funnel): void {
   const { job: id } = job

@@ -12,14 +12,7 @@ import { chooseGroup, countExcluded } from '../../market/gang.ts'
 import { betterConnected, linkBetween, type PastLinks, worstOf } from '../../market/links.ts'
 import { type MarketView, type RankedBid, transferMs } from '../../market/ranker.ts'
 import { learnSpeeds } from '../../market/speeds.ts'
-import {
-  EndCause,
-  type JobId,
-  type PeerId,
-  type Requirements,
-  ReasonCode,
-  type Outcome
-} from '../../messages/messages.ts'
+import { EndCause, type JobId, type PeerId, ReasonCode, type Outcome } from '../../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
 import { plannedVolumes, volumesAt } from '../volumes.ts'
 import { failedToConnectIn, hasFailed } from '../apart.ts'
@@ -36,6 +29,7 @@ import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Transition } from '../transition.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { plannedAdvance, withAbsence } from './absence.ts'
+import { lackingPathsLast, lacksPaths } from './local-paths.ts'
 import { trustTest } from './packing.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
@@ -76,7 +70,7 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
   const proven = transition.state.trust?.proven
   const rankings = [unfailed, usable].map((ranking) =>
     failedLast(
-      unprovenLast(transition.context.ranker.rank(ranking, needs, job.job, view), proven),
+      unprovenLast(lackingPathsLast(transition.context.ranker.rank(ranking, needs, job.job, view), job.spec), proven),
       pastFailures,
       wallMs
     )
@@ -102,7 +96,9 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
           .some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) === true
       const choice = risky ? (groupOf(reliableBids, nodes) ?? unfiltered) : unfiltered
       if (choice === undefined) continue
-      const others = choice.ranked.slice(nodes).filter((row) => reliableBids.includes(row))
+      const others = choice.ranked
+        .slice(nodes)
+        .filter((row) => reliableBids.includes(row) && !lacksPaths(job.spec, row))
       const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
       return {
         ...choice,
@@ -227,7 +223,7 @@ export function choosePlan(
     return endJob(transition, id, outcomeOf(EndCause.unpaid, { ...why, detail }), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
-  const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec.needs)).map((row, position) => {
+  const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec)).map((row, position) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, transition.at.wallMs)
     return {
       ...row,
@@ -300,18 +296,18 @@ export function spareCount(nodes: number): number {
   return nodes <= 4 ? 1 : 2
 }
 
-export function planRows(
-  ranked: RankedBid[],
-  nodes: number,
-  { archiveBytes, dataBytes, hub }: Requirements
-): PlanRow[] {
-  // If the plan shows no cost, a paid spare must not get the job by responding first.
-  const costsMoney = ranked.slice(0, nodes).some(({ bid }) => isPaid(bid))
+export function planRows(ranked: RankedBid[], nodes: number, spec: Pick<JobSpec, 'needs' | 'inPlace'>): PlanRow[] {
+  const { archiveBytes, dataBytes, hub } = spec.needs
+  // A spare must not get the job by responding first if it has a drawback that the plan does not show.
+  const drawbacks = [({ bid }: RankedBid) => isPaid(bid), (row: RankedBid) => lacksPaths(spec, row)].filter(
+    (hasDrawback) => !ranked.slice(0, nodes).some(hasDrawback)
+  )
   return ranked.map((row, position) => ({
     peer: row.peer,
     name: row.bid.name,
     region: row.bid.region,
-    role: isPaid(row.bid) && !costsMoney ? 'reserve' : roleAt(position, nodes),
+    role: drawbacks.some((hasDrawback) => hasDrawback(row)) ? 'reserve' : roleAt(position, nodes),
+    ...(lacksPaths(spec, row) && { lacksPaths: true }),
     units: row.bid.units.map((unit) => unit.unit),
     model: row.bid.units[0]?.model ?? '',
     priceMicroPerGpuHour: row.bid.priceMicroPerGpuHour,

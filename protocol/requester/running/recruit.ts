@@ -13,6 +13,7 @@ import { offerOf } from '../job-offer.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
 import { seeksCheapest } from '../placing/cheapest.ts'
+import { lackingPathsLast } from '../placing/local-paths.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
 import type { Transition } from '../transition.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
@@ -51,11 +52,14 @@ export function recruit(transition: Transition, job: Job): void {
     .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
     .filter((bid) => mayJoin(transition, job, gang, bid.peer) && vacancy(transition, job, gang, bid) !== undefined)
   const ranked = unprovenLast(
-    transition.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(transition, job, usable)),
+    lackingPathsLast(
+      transition.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(transition, job, usable)),
+      job.spec
+    ),
     transition.state.trust?.proven
   )
   const [bid, ...others] = ranked
-  const [planned] = planRows(ranked, 1, job.spec.needs)
+  const [planned] = planRows(ranked, 1, job.spec)
   if (bid === undefined || planned === undefined) return askPools(transition, job, gang)
   const pooled = poolProvidersOf(transition.live(job.job)).find(({ peer }) => peer === bid.peer)
   const row = { ...planned, ...pooled, ...classify(transition.state.contacts, bid.peer) }

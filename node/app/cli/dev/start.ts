@@ -16,7 +16,7 @@ import { submitAndFollow } from '../run/run.ts'
 import { readEnvironment } from '../../submit/job/environment.ts'
 import { readExtras, requirementsFiles } from '../../submit/job/extras.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
-import { workingFolder } from '../../submit/job/source.ts'
+import { isHomeOrAbove, NAME_HOME, workingFolder } from '../../submit/job/source.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { time } from '../../submit/job/values.ts'
 import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
@@ -153,6 +153,8 @@ export async function cleanUpEndedSession(
 export async function startSession(nodePaths: NodePaths, invocation: Invocation<DevFlags>): Promise<Session | number> {
   const { idle: _idle, detach: _detach, ...flags } = invocation.flags
   const dir = directoryOf(flags)
+  if (flags.workingDir === undefined && isHomeOrAbove(dir, invocation.env))
+    throw new UsageError(`${dir} is a home directory or contains one`, NAME_HOME)
   const name = sessionNameOf(flags)
   const { requirements, packages, data, image } = readExtras(flags)
   const envFiles = (flags.envFile ?? []).map((file) => resolve(file))

@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 /** Shown before a node joins the open network. */
 export const OPEN_NETWORK_NOTICE = [
   "The open network has no owner, and anyone can join it. Strangers there can see this machine's address and name.",
-  'Your jobs may then go to strangers, who can read them, unless you restrict them: see `swarm only`.',
+  'Your jobs may then go to strangers, who can read them and their local paths, unless you restrict them: see `swarm only`.',
   'You still decide who can run jobs on this machine: see `swarm provider`.'
 ]
 

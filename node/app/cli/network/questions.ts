@@ -104,7 +104,7 @@ export async function askDefaultAudience(client: ApiClient, output: Output, mayA
   if (chosen !== undefined) ({ only } = await responseJson(client.privacy.$put({ json: { only: chosen } })))
   err.line(
     parseRule(only || ANYONE) === undefined
-      ? 'your jobs may go to strangers, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job'
+      ? 'your jobs may go to strangers, who can read their code, data, variables and local paths; to restrict them: swarm only friends, or --only for one job'
       : `jobs without --only are restricted to: ${only}; to change that: swarm only mine, friends or anyone`
   )
 }

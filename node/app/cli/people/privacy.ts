@@ -2,6 +2,7 @@
  * `swarm only` sets which providers may run, and so see, this node's jobs. `swarm own` marks machines as the user's
  * own, for `--only mine`.
  */
+import { ANYONE } from '../../../core/text/only.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode } from '../../connection/background.ts'
@@ -11,6 +12,9 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
 import { warnOfRunningJobs } from './running-jobs.ts'
+
+const STRANGERS_SEE_PATHS =
+  'strangers see the paths of your project and your home, which usually contain your user name; --no-in-place hides them'
 
 export async function only(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
@@ -24,6 +28,7 @@ export async function only(invocation: Invocation<object>): Promise<void> {
   output.err.line(
     `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
   )
+  if (setting.only === ANYONE) output.err.line(STRANGERS_SEE_PATHS)
 }
 
 export async function listOwn(invocation: Invocation<object>): Promise<void> {

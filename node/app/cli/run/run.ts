@@ -230,7 +230,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     interrupt[Symbol.dispose]()
     return await printDryRun({ client, output, steps, job, needs })
   }
-  const prompt = { socket: node.socket, terminal: options.terminal }
+  const prompt = { socket: node.socket, dataDir: node.dataDir, terminal: options.terminal }
   const watchOptions = {
     ...prompt,
     client,

@@ -51,7 +51,7 @@ export function recipeOf(
   })
   const { source, image, requirements, output, data = [], notify } = submission
   const paths = {
-    workingDir: 'dir' in source && source.dir !== '' ? source.dir : undefined,
+    workingDir: 'dir' in source && source.dir !== '' ? source.dir : originalCommand.length > 0 ? 'none' : undefined,
     image,
     requirements: Array.isArray(flags.requirements) && requirements ? requirementsFiles(submission) : requirements,
     output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),

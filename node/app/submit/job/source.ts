@@ -1,5 +1,5 @@
 /** Checks the working directory and the command of a job before anything is sent, and derives the job's name from them. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
@@ -7,7 +7,7 @@ import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
-import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { containsHome, projectRoot } from '../../../files/archive/upload-root.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 /** Interpreters that are usually given a file of the working directory. */
@@ -32,6 +32,14 @@ export function workingFolder(pathArgument: string | undefined, flag = '--workin
     'specify the directory that contains the program, such as --working-dir ./train'
   )
 }
+
+/** Whether `folder` is or contains a home directory, which is uploaded only if `--working-dir` names it. */
+export function isHomeOrAbove(folder: string | undefined, env: NodeJS.ProcessEnv): boolean {
+  const path = resolve(folder ?? '.')
+  return existsSync(path) && containsHome(realpathSync(path), env)
+}
+
+export const NAME_HOME = 'work in a directory below it, or upload all of it with --working-dir .'
 
 /**
  * The file that a command runs, relative to the working directory. Empty if there is none, as in `python -m x`.
@@ -81,6 +89,15 @@ export function entryPoint(
       `run it with Python: swarm run … -- python ${command.join(' ')}`
     )
   return relativePath
+}
+
+/** @throws UsageError if the command names a file in `folder`, which is not uploaded because it is or contains a home */
+export function refuseFilesOfHome(command: readonly string[], folder: string): void {
+  const isFile = (word: string): boolean =>
+    !isAbsolute(word) && existsSync(join(folder, word)) && statSync(join(folder, word)).isFile()
+  const file = command.flatMap((word) => word.split(/[\s=]/)).find(isFile)
+  if (file === undefined) return
+  throw new UsageError(`${file} is not uploaded, because ${folder} is a home directory or contains one`, NAME_HOME)
 }
 
 /** An interpreter's first non-option argument. Undefined if the program comes from `-c`, `-m` or stdin. */

@@ -19,7 +19,7 @@ import { commandInImage, jobNameFromImage, rejectImageConflicts } from './image.
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
 import { jobOutput } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
-import { entryPoint, workingFolder, workloadName } from './source.ts'
+import { entryPoint, isHomeOrAbove, refuseFilesOfHome, workingFolder, workloadName } from './source.ts'
 import { toProviderCommand } from './typed-command.ts'
 import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
@@ -108,8 +108,11 @@ export function readSubmission(
       `${label('setupInputs')} applies to a setup script, but the job has none`,
       'add --setup SCRIPT'
     )
-  // A job that runs an image's entry point uploads files only with an explicit `--working-dir`.
-  const hasNoWorkingDir = flags.workingDir === undefined ? userCommand.length === 0 : isNone(flags.workingDir)
+  // Only an explicit `--working-dir` uploads a home directory, or files for an image's entry point.
+  const isAtHome = flags.workingDir === undefined && isHomeOrAbove(directory, env)
+  const hasNoWorkingDir =
+    flags.workingDir === undefined ? isAtHome || userCommand.length === 0 : isNone(flags.workingDir)
+  if (isAtHome) refuseFilesOfHome(userCommand, resolve(directory ?? '.'))
   const namedDir = hasNoWorkingDir ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
   const dir = flags.repository === true && namedDir !== '' ? realpathSync(namedDir) : namedDir
   if (flags.gitHistory === true && flags.repository !== true)

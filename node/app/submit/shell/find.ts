@@ -5,7 +5,7 @@ import { CODE_FOLDER, INSTALLED_IN } from '../../../core/installation.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
 import { isNone } from '../../../jobs/fields/kinds.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import { workingFolder } from '../job/source.ts'
+import { isHomeOrAbove, workingFolder } from '../job/source.ts'
 import { missingEnvironment } from './environment.ts'
 import { missingPaths } from './ignored.ts'
 import { pieceFiles } from './map-inputs.ts'
@@ -23,7 +23,8 @@ export interface Finding {
 /** Undefined for a job without a project. */
 export async function findMissing(job: ShellJob, env: NodeJS.ProcessEnv): Promise<Finding | undefined> {
   const { fields, command, isOpen } = job
-  if (fields.workingDir === undefined ? command.length === 0 : isNone(fields.workingDir)) return undefined
+  if (fields.workingDir === undefined ? command.length === 0 || isHomeOrAbove('.', env) : isNone(fields.workingDir))
+    return undefined
   const dir = realpathSync(workingFolder(fields.workingDir))
   // Swarm's own examples need nothing, and the repository around them is not the user's project.
   if ([CODE_FOLDER, INSTALLED_IN].some((folder) => isWithin(dir, join(folder, 'testnet')))) return undefined

@@ -5,6 +5,7 @@ import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { shellWord } from '../../format/text.ts'
 import { readAs } from '../job/values.ts'
+import { isHomeOrAbove, NAME_HOME } from '../job/source.ts'
 import { type Conversion, splitWords, type UnconvertedFieldRules, setCount, setMemory, sizeMib } from './conversion.ts'
 import { arrayIndexes, type BatchScript, limitMinutes, readBatchScript, warningSignal } from './sbatch.ts'
 import { exportLines, packageIndexLines, localPath, unsetLauncherDefaults } from './script.ts'
@@ -41,6 +42,8 @@ export function convertSlurm(task: Conversion): void {
   task.setName(name)
   const folder = typed.flags.workingDir ?? localPath(options['chdir'] ?? '.')
   task.set('workingDir', at('chdir'), folder)
+  if (typed.flags.workingDir === undefined && isHomeOrAbove(folder, typed.own))
+    task.refuse(file, `${folder} is a home directory or contains one; ${NAME_HOME}`)
   const path = relative(folder, file)
   if (path.startsWith('../'))
     task.refuse(file, `it is outside ${folder}, which is uploaded; pass a --working-dir that contains it`)

@@ -6,7 +6,6 @@ import test, { type ExecutionContext } from 'ava'
 import { canSwitchUser } from '../../../machine/privileged/host/_other-user.ts'
 import { selectEntries } from '../select.ts'
 import { asCaller } from '../../../core/caller-env.ts'
-import { packDirectory } from '../pack.ts'
 
 function folder(t: ExecutionContext, files: Record<string, string>): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-ignored-'))
@@ -258,13 +257,4 @@ asRoot("[needs root] a node under sudo runs no program that a user's repository 
   const uploaded = await upload('p')
   t.false(existsSync(join(root, 'ran')))
   t.deepEqual(uploaded.files, ['.gitattributes', '.gitignore', 'a.pt', 'b.pt', 'c.pt'])
-})
-
-test("code and settings that hold the project's absolute path get a warning", async (t) => {
-  const dir = folder(t, {})
-  writeFileSync(join(dir, 'meta.yaml'), `artifact_location: file://${dir}/mlruns/0`)
-  writeFileSync(join(dir, 'other.py'), `paths = "${dir}-old", "/mnt${dir}"`)
-  writeFileSync(join(dir, 'run.log'), dir)
-  const { uploadWarnings = [] } = await packDirectory(dir, { into: folder(t, {}) })
-  t.regex(uploadWarnings.join(), /^the local path \S+ is in meta\.yaml; .* not downloaded/)
 })

@@ -53,8 +53,7 @@ import { isolationOf, pathVariablesOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import { inPlaceProblem } from '../../fields/in-place.ts'
-import { expectsLocalPath, localMountsOf } from '../../fields/local-paths.ts'
-import { findLocalPathWarning } from '../../../files/archive/include/local-path.ts'
+import { localMountsOf } from '../../fields/local-paths.ts'
 import { rangeProblem, withRange } from '../../fields/range.ts'
 import { totalProblem, withTotal } from '../../fields/total.ts'
 import { mayBeMultiNode } from '../../fields/size.ts'
@@ -171,10 +170,6 @@ async function packAndStore(
     const { origin, refusal } = await checkSecrets(outgoing, submission.origin !== undefined, data, secrets, options)
     if (refusal !== undefined) uploadWarnings.push(refusal)
     const only = rulesOf({ only: submission.only, withinSetting: submission.withinSetting, datasets, origin })
-    // This warning waits until the job has a provider that does not give it the path.
-    const found = findLocalPathWarning(submission.localPaths?.project ?? '', uploadWarnings)
-    const localPathWarning = found && expectsLocalPath(submission, options.people.contacts, only) ? found : undefined
-    const warnings = uploadWarnings.filter((warning) => warning !== localPathWarning)
     const volumes = jobVolumes({ ...submission, datasets }, data)
     const candidates = await packCandidates(
       image === undefined ? submission : { needs: submission.needs },
@@ -219,7 +214,7 @@ async function packAndStore(
       ...(submission.strict === true ? { strict: true as const } : {}),
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
-      ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
+      ...omitUndefined({ localPaths: submission.localPaths }),
       ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
@@ -233,7 +228,7 @@ async function packAndStore(
     return {
       job,
       trace,
-      archive: { ...blob, files: count, ...notes, ...(warnings.length > 0 && { uploadWarnings: warnings }) },
+      archive: { ...blob, files: count, ...notes, ...(uploadWarnings.length > 0 && { uploadWarnings }) },
       ...restrictionField(only),
       spec: {
         ...specOf(
@@ -334,6 +329,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       shared: sharedDirs(submission.shared),
       subdir,
       localMounts: localMountsOf(submission),
+      needsNamedPaths: submission.inPlace === true && submission.strict !== false && submission.confirm !== true,
       marksStderr,
       stdin: submission.stdin,
       pathVariables: pathVariablesOf(submission)
@@ -397,6 +393,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     archive,
     data: data.map(asDataset),
     waitMs,
+    ...(submission.inPlace === true && { inPlace: true }),
     ...(isTrialOrReplica(submission) && { waitsWhileBusy: true }),
     times,
     dryRun: dryRun === true,

@@ -18,16 +18,25 @@ function isFreeAndTrusted(rows: readonly PlanRow[]): boolean {
   return rows.length > 0 && rows.every((row) => isFree(row) && isTrusted(row))
 }
 
-/** Whether a job may start with this plan without a question. Autoscaling adds providers without another plan. */
-export function isHarmless(planned: LogEvent): boolean {
+/**
+ * Whether a job may start with this plan without a question. Autoscaling adds providers without another plan.
+ * @param accepted the rows whose sandbox the user has accepted before
+ */
+export function isHarmless(planned: LogEvent, accepted: readonly PlanRow[] = []): boolean {
   const rows = (planned['plan'] ?? []) as PlanRow[]
   const { highestCost = [] } = (planned['range'] ?? {}) as Partial<PlannedRange>
-  return isFreeAndTrusted(rows) && !hasWeakSandbox(rows) && highestCost.length === 0
+  return (
+    isFreeAndTrusted(rows) && !hasWeakSandbox(rows.filter((row) => !accepted.includes(row))) && highestCost.length === 0
+  )
 }
 
-/** Whether the job would run in a weaker sandbox on somebody else's machine, which the plan warns about. */
+/** Whether the job would run in a weaker sandbox on somebody else's machine, or without its paths, which the plan warns about. */
 function hasWeakSandbox(rows: readonly PlanRow[]): boolean {
-  return rows.some((row) => row.role !== 'reserve' && row.relation !== 'mine' && sandboxText(row.versions) !== '')
+  return rows.some(
+    (row) =>
+      row.role !== 'reserve' &&
+      (row.lacksPaths === true || (row.relation !== 'mine' && sandboxText(row.versions) !== ''))
+  )
 }
 
 export function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {

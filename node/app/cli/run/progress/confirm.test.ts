@@ -1,6 +1,10 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import test from 'ava'
 import type { ApiClient } from '../../../http/client.ts'
 import type { JobView } from '../../../../jobs/job.ts'
+import { AcceptedProviders } from './accepted-providers.ts'
 import { createConfirmer } from './confirm.ts'
 
 /** A job whose plans cost `prices`, one each attempt. While the user thinks about the first, the last one replaces it. */
@@ -129,3 +133,35 @@ for (const [title, plan, ownsJob, expected] of [
     )
     t.deepEqual(happened, [...expected])
   })
+
+test('a provider, token or pool without the paths is asked about once, and never in a testnet', async (t) => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'swarm-confirm-'))
+  t.teardown(() => rmSync(dataDir, { recursive: true }))
+  const view = { phase: 'planned', attempt: 1 } as JobView
+  const answer = (body: object) => async () => Response.json(body)
+  const isAsked = async (row: object, network = 'lab', reply = true): Promise<boolean> => {
+    const client = {
+      jobs: { ':job': { $get: answer(view), confirm: { $post: answer(view) } } },
+      people: { tokens: { $get: answer({ tokens: [{ id: 't', machines: [{ peer: 'pod-1' }, { peer: 'pod-2' }] }] }) } },
+      status: { $get: answer({ network }) }
+    } as unknown as ApiClient
+    let questions = 0
+    const options = { acceptedProviders: new AcceptedProviders(client, dataDir) }
+    const confirm = createConfirmer(client, {} as never, 'j-1', async () => ++questions > 0 && reply, options)
+    const free = { role: 'member', relation: 'mine', priceMicroPerGpuHour: 0, name: 'box', versions: {} }
+    const plan = [{ ...free, lacksPaths: true, ...row }]
+    await confirm({ event: 'job:planned', attempt: 1, plan } as never, view, new AbortController().signal)
+    return questions > 0
+  }
+  t.false(await isAsked({ peer: 'a' }, 'testnet-1'))
+  t.true(await isAsked({ peer: 'a' }, 'lab', false))
+  for (const [first, second] of [
+    [{ peer: 'a' }, { peer: 'a' }],
+    [{ peer: 'pod-1' }, { peer: 'pod-2' }],
+    [
+      { peer: 'node-1', pool: 'p' },
+      { peer: 'node-2', pool: 'p' }
+    ]
+  ] as const)
+    t.deepEqual([await isAsked(first), await isAsked(second)], [true, false])
+})

@@ -10,6 +10,7 @@ import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
+import type { AcceptedProviders } from './accepted-providers.ts'
 import { isFree, isHarmless } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
@@ -36,6 +37,7 @@ export interface ConfirmingCommand {
   mayAsk?: () => boolean
   /** Whether it submitted the job. */
   ownsJob?: boolean | undefined
+  acceptedProviders?: Pick<AcceptedProviders, 'among' | 'add'> | undefined
 }
 
 /** @param ask prompts the user; replaced in tests */
@@ -44,7 +46,7 @@ export function createConfirmer(
   sink: Sink,
   job: string,
   ask = askYesNo,
-  { mayAsk = (): boolean => true, ownsJob = false }: ConfirmingCommand = {}
+  { mayAsk = (): boolean => true, ownsJob = false, acceptedProviders }: ConfirmingCommand = {}
 ): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
@@ -69,8 +71,12 @@ export function createConfirmer(
     // The node refuses this if the job has ended meanwhile.
     if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
-  const askAboutPlan = async (signal: AbortSignal): Promise<boolean> => {
-    if (mayAsk()) return await ask(sink, 'Run the job with this plan?', true, signal)
+  const askAboutPlan = async (plan: readonly PlanRow[], signal: AbortSignal): Promise<boolean> => {
+    if (mayAsk()) {
+      const isYes = await ask(sink, 'Run the job with this plan?', true, signal)
+      if (isYes && !signal.aborted) await acceptedProviders?.add(plan)
+      return isYes
+    }
     // A job that has made progress, or that another command submitted, is not given up.
     if (hasStarted || !ownsJob)
       throw backgroundError(
@@ -99,15 +105,18 @@ export function createConfirmer(
     if (isAutoConfirmed) return
     // If the user was slow to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
-    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(needsConfirmation)
+    const plan = (event['plan'] ?? []) as PlanRow[]
+    const rows = plan.filter(needsConfirmation)
     // The user may be away at a restart, so only a price makes it wait for her. `--only` decides who may get the job.
     // Before the start, she was promised the question if she did not let the job start after its wait.
-    const needsNoQuestion = hasStarted ? rows.every(isFree) : isHarmless(event) && mayStart !== false
+    const needsNoQuestion = hasStarted
+      ? rows.every(isFree)
+      : isHarmless(event, await acceptedProviders?.among(plan)) && mayStart !== false
     const accept =
       needsNoQuestion ||
       mayStart === true ||
       (accepted !== undefined && costsNoMore(rows, accepted)) ||
-      (await askAboutPlan(signal))
+      (await askAboutPlan(plan, signal))
     if (signal.aborted) return
     if (accept) {
       if (!needsNoQuestion) accepted = [...(accepted ?? []), ...rows]

@@ -9,6 +9,7 @@ import { hasRun } from '../../../job-text/outcome.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { printJson, type Sink } from '../../../terminal/output.ts'
+import { AcceptedProviders } from './accepted-providers.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { askYesNo, createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
@@ -28,6 +29,8 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   sinceAt: number
   /** Whether to prompt for confirmation before the plan is committed. */
   asks: boolean
+  /** Where the user's answers are remembered. Without it, each plan is asked about. */
+  dataDir?: string
   /** Whether this command submitted the job. Without a terminal, it then cancels a job that stays unreachable. */
   ownsJob?: boolean
   /** Whether to print the log exactly as the program wrote it. By default, each line is prefixed with its provider. */
@@ -54,7 +57,8 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { steps } = meter
   const confirm = createConfirmer(client, output.err, job, askYesNo, {
     mayAsk: () => canAsk(output),
-    ownsJob: options.ownsJob
+    ownsJob: options.ownsJob,
+    acceptedProviders: options.dataDir === undefined ? undefined : new AcceptedProviders(client, options.dataDir)
   })
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0

@@ -2,6 +2,7 @@
  * Gives a job its user's paths. Programs store absolute paths in databases, pickles and links, so the upload is also
  * mounted where it lies on the user's machine. A job that runs in place gets the user's home directory too.
  */
+import { shownName } from '../../../../files/archive/byte-names.ts'
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { hasAbility } from '../../../../machine/privileged/abilities.ts'
 import { pathsOverlap } from '../../../../machine/privileged/host/within.ts'
@@ -11,9 +12,10 @@ import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { mountPath } from '../../../volumes/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { fileNamingPath, namesPath } from './named-paths.ts'
 
 export interface LeaseLocalPathsOptions
-  extends Pick<LeaseContext, 'name' | 'signal' | 'emit'>,
+  extends Pick<LeaseContext, 'name' | 'signal' | 'emit' | 'info'>,
     Pick<LeaseWorkOptions, 'privileged'>,
     Pick<LeaseParts, 'program' | 'image' | 'files'> {
   canMountPaths: boolean
@@ -35,7 +37,8 @@ export class LeaseLocalPaths {
     const { program, image, files, signal, emit } = this.#options
     const { localMounts } = await program.fields()
     this.isInPlace = localMounts?.home !== undefined
-    if (localMounts === undefined || !this.#options.canMountPaths) return
+    if (localMounts === undefined) return
+    if (!this.#options.canMountPaths) return await this.#checkNamedPaths(localMounts)
     try {
       await this.#attach(localMounts)
       this.mounted = localMounts
@@ -48,10 +51,25 @@ export class LeaseLocalPaths {
         throw new LayerError(LayerErrorCode.failed, text, { cause, reasonCode: ReasonCode.mount })
       }
       emit('work:no-local-path', { reason })
-      // The requester foresees the other cases, and warns if they matter.
       if (reason !== message && image.workdir === undefined)
         files.notes.push(`${NOTE}the job has its files only at /work, and not at ${localMounts.project}: ${reason}`)
     }
+  }
+
+  /** A job that names a missing path may find no files there, and still succeed. */
+  async #checkNamedPaths({ project, home }: LocalMounts): Promise<void> {
+    if (home === undefined) return
+    const { program, files, info, signal } = this.#options
+    const { setup, needsNamedPaths } = await program.fields()
+    const paths = [project, home]
+    const where = namesPath([...(info()?.command ?? []), setup.script], paths)
+      ? 'the command'
+      : await fileNamingPath(files.workDir, paths, signal)
+    if (where === undefined) return
+    const problem = `${shownName(where)} contains ${project} or ${home}, which this provider cannot mount`
+    if (!needsNamedPaths) return void files.notes.push(`${NOTE}${problem}`)
+    const advice = 'use relative paths, list the file in .swarmignore, or accept that with --no-strict'
+    throw new LayerError(LayerErrorCode.failed, `${problem}: ${advice}`, { reasonCode: ReasonCode.mount })
   }
 
   async #attach(mounts: LocalMounts): Promise<void> {
