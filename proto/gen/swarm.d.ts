@@ -8896,6 +8896,12 @@ export namespace swarm {
         /** BlobFile etag. */
         etag: string;
 
+        /** BlobFile mtimeUs. */
+        mtimeUs: number;
+
+        /** BlobFile mode. */
+        mode: number;
+
         /**
          * Encodes the specified BlobFile message. Does not implicitly {@link swarm.BlobFile.verify|verify} messages.
          * @param message BlobFile message or plain object to encode
@@ -8949,12 +8955,107 @@ export namespace swarm {
             /** BlobFile etag */
             etag?: (string|null);
 
+            /** BlobFile mtimeUs */
+            mtimeUs?: (number|null);
+
+            /** BlobFile mode */
+            mode?: (number|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a BlobFile. */
         type $Shape = swarm.BlobFile.$Properties;
+    }
+
+    /**
+     * Properties of a BlobEntry.
+     * @deprecated Use swarm.BlobEntry.$Properties instead.
+     */
+    interface IBlobEntry extends swarm.BlobEntry.$Properties {
+    }
+
+    /** Represents a BlobEntry. */
+    class BlobEntry {
+
+        /**
+         * Constructs a new BlobEntry.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.BlobEntry.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** BlobEntry path. */
+        path: string;
+
+        /** BlobEntry target. */
+        target: string;
+
+        /** BlobEntry mtimeUs. */
+        mtimeUs: number;
+
+        /** BlobEntry mode. */
+        mode: number;
+
+        /**
+         * Encodes the specified BlobEntry message. Does not implicitly {@link swarm.BlobEntry.verify|verify} messages.
+         * @param message BlobEntry message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.BlobEntry.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a BlobEntry message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.BlobEntry & swarm.BlobEntry.$Shape} BlobEntry
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobEntry & swarm.BlobEntry.$Shape;
+
+        /**
+         * Creates a plain object from a BlobEntry message. Also converts values to other types if specified.
+         * @param message BlobEntry
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.BlobEntry, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this BlobEntry to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace BlobEntry {
+
+        /** Properties of a BlobEntry. */
+        interface $Properties {
+
+            /** BlobEntry path */
+            path?: (string|null);
+
+            /** BlobEntry target */
+            target?: (string|null);
+
+            /** BlobEntry mtimeUs */
+            mtimeUs?: (number|null);
+
+            /** BlobEntry mode */
+            mode?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a BlobEntry. */
+        type $Shape = swarm.BlobEntry.$Properties;
     }
 
     /**
@@ -8993,6 +9094,9 @@ export namespace swarm {
 
         /** BlobManifest store. */
         store: string;
+
+        /** BlobManifest entries. */
+        entries: swarm.BlobEntry.$Properties[];
 
         /**
          * Encodes the specified BlobManifest message. Does not implicitly {@link swarm.BlobManifest.verify|verify} messages.
@@ -9049,6 +9153,9 @@ export namespace swarm {
 
             /** BlobManifest store */
             store?: (string|null);
+
+            /** BlobManifest entries */
+            entries?: (swarm.BlobEntry.$Properties[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

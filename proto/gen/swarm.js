@@ -17179,6 +17179,8 @@ BlobFile.prototype.sizeBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 BlobFile.prototype.chunks = $util.emptyArray;
 BlobFile.prototype.sha256 = $util.newBuffer([]);
 BlobFile.prototype.etag = "";
+BlobFile.prototype.mtimeUs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+BlobFile.prototype.mode = 0;
 
 BlobFile.encode = function (message, writer, _depth) {
 if (!writer)
@@ -17196,6 +17198,10 @@ for (let i = 0; i < message.chunks.length; ++i)
 $root.swarm.BlobChunk.encode(message.chunks[i], writer.uint32(26).fork(), _depth + 1).ldelim();
 if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256") && message.sha256.length)
 writer.uint32(34).bytes(message.sha256);
+if (message.mtimeUs != null && $Object.hasOwnProperty.call(message, "mtimeUs") && (typeof message.mtimeUs === "object" ? message.mtimeUs.low || message.mtimeUs.high : message.mtimeUs !== 0))
+writer.uint32(48).uint64(message.mtimeUs);
+if (message.mode != null && $Object.hasOwnProperty.call(message, "mode") && message.mode !== 0)
+writer.uint32(56).uint32(message.mode);
 if (message.etag != null && $Object.hasOwnProperty.call(message, "etag") && message.etag !== "")
 writer.uint32(642).string(message.etag);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -17275,6 +17281,24 @@ else
 delete message.etag;
 continue;
 }
+case 6: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.mtimeUs = value;
+else
+delete message.mtimeUs;
+continue;
+}
+case 7: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.mode = value;
+else
+delete message.mode;
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -17316,6 +17340,12 @@ object.sha256 = [];
 if (options.bytes !== $Array)
 object.sha256 = $util.newBuffer(object.sha256);
 }
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.mtimeUs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.mtimeUs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.mode = 0;
 object.etag = "";
 }
 if (message.path != null && $Object.hasOwnProperty.call(message, "path"))
@@ -17334,6 +17364,15 @@ object.chunks[j] = $root.swarm.BlobChunk.toObject(message.chunks[j], options, _d
 }
 if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
 object.sha256 = options.bytes === $String ? $util.base64.encode(message.sha256, 0, message.sha256.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.sha256) : message.sha256;
+if (message.mtimeUs != null && $Object.hasOwnProperty.call(message, "mtimeUs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.mtimeUs = typeof message.mtimeUs === "number" ? $BigInt(message.mtimeUs) : $util.Long.fromBits(message.mtimeUs.low >>> 0, message.mtimeUs.high >>> 0, true).toBigInt();
+else if (typeof message.mtimeUs === "number")
+object.mtimeUs = options.longs === $String ? $String(message.mtimeUs) : message.mtimeUs;
+else
+object.mtimeUs = options.longs === $String ? $util.Long.prototype.toString.call(message.mtimeUs) : options.longs === $Number ? new $util.LongBits(message.mtimeUs.low >>> 0, message.mtimeUs.high >>> 0).toNumber(true) : message.mtimeUs;
+if (message.mode != null && $Object.hasOwnProperty.call(message, "mode"))
+object.mode = message.mode;
 if (message.etag != null && $Object.hasOwnProperty.call(message, "etag"))
 object.etag = message.etag;
 return object;
@@ -17346,10 +17385,167 @@ return BlobFile.toObject(this, $protobuf.util.toJSONOptions);
 return BlobFile;
 })();
 
+swarm.BlobEntry = (function() {
+
+const BlobEntry = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+BlobEntry.prototype.path = "";
+BlobEntry.prototype.target = "";
+BlobEntry.prototype.mtimeUs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+BlobEntry.prototype.mode = 0;
+
+BlobEntry.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.path != null && $Object.hasOwnProperty.call(message, "path") && message.path !== "")
+writer.uint32(10).string(message.path);
+if (message.target != null && $Object.hasOwnProperty.call(message, "target") && message.target !== "")
+writer.uint32(18).string(message.target);
+if (message.mtimeUs != null && $Object.hasOwnProperty.call(message, "mtimeUs") && (typeof message.mtimeUs === "object" ? message.mtimeUs.low || message.mtimeUs.high : message.mtimeUs !== 0))
+writer.uint32(24).uint64(message.mtimeUs);
+if (message.mode != null && $Object.hasOwnProperty.call(message, "mode") && message.mode !== 0)
+writer.uint32(32).uint32(message.mode);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+BlobEntry.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.BlobEntry();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.path = value;
+else
+delete message.path;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.target = value;
+else
+delete message.target;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.mtimeUs = value;
+else
+delete message.mtimeUs;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.mode = value;
+else
+delete message.mode;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+BlobEntry.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.path = "";
+object.target = "";
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.mtimeUs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.mtimeUs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.mode = 0;
+}
+if (message.path != null && $Object.hasOwnProperty.call(message, "path"))
+object.path = message.path;
+if (message.target != null && $Object.hasOwnProperty.call(message, "target"))
+object.target = message.target;
+if (message.mtimeUs != null && $Object.hasOwnProperty.call(message, "mtimeUs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.mtimeUs = typeof message.mtimeUs === "number" ? $BigInt(message.mtimeUs) : $util.Long.fromBits(message.mtimeUs.low >>> 0, message.mtimeUs.high >>> 0, true).toBigInt();
+else if (typeof message.mtimeUs === "number")
+object.mtimeUs = options.longs === $String ? $String(message.mtimeUs) : message.mtimeUs;
+else
+object.mtimeUs = options.longs === $String ? $util.Long.prototype.toString.call(message.mtimeUs) : options.longs === $Number ? new $util.LongBits(message.mtimeUs.low >>> 0, message.mtimeUs.high >>> 0).toNumber(true) : message.mtimeUs;
+if (message.mode != null && $Object.hasOwnProperty.call(message, "mode"))
+object.mode = message.mode;
+return object;
+};
+
+BlobEntry.prototype.toJSON = function() {
+return BlobEntry.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return BlobEntry;
+})();
+
 swarm.BlobManifest = (function() {
 
 const BlobManifest = function (properties) {
 this.files = [];
+this.entries = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -17362,6 +17558,7 @@ BlobManifest.prototype.chunker = "";
 BlobManifest.prototype.files = $util.emptyArray;
 BlobManifest.prototype.hub = "";
 BlobManifest.prototype.store = "";
+BlobManifest.prototype.entries = $util.emptyArray;
 
 BlobManifest.encode = function (message, writer, _depth) {
 if (!writer)
@@ -17381,6 +17578,9 @@ for (let i = 0; i < message.files.length; ++i)
 $root.swarm.BlobFile.encode(message.files[i], writer.uint32(34).fork(), _depth + 1).ldelim();
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub") && message.hub !== "")
 writer.uint32(42).string(message.hub);
+if (message.entries != null && message.entries.length)
+for (let i = 0; i < message.entries.length; ++i)
+$root.swarm.BlobEntry.encode(message.entries[i], writer.uint32(50).fork(), _depth + 1).ldelim();
 if (message.store != null && $Object.hasOwnProperty.call(message, "store") && message.store !== "")
 writer.uint32(642).string(message.store);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -17469,6 +17669,14 @@ else
 delete message.store;
 continue;
 }
+case 6: {
+if (wireType !== 2)
+break;
+if (!(message.entries && message.entries.length))
+message.entries = [];
+message.entries.push($root.swarm.BlobEntry.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -17494,8 +17702,10 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults)
+if (options.arrays || options.defaults) {
 object.files = [];
+object.entries = [];
+}
 if (options.defaults) {
 object.name = "";
 if ($util.Long) {
@@ -17525,6 +17735,11 @@ object.files[j] = $root.swarm.BlobFile.toObject(message.files[j], options, _dept
 }
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub"))
 object.hub = message.hub;
+if (message.entries && message.entries.length) {
+object.entries = $Array(message.entries.length);
+for (let j = 0; j < message.entries.length; ++j)
+object.entries[j] = $root.swarm.BlobEntry.toObject(message.entries[j], options, _depth + 1);
+}
 if (message.store != null && $Object.hasOwnProperty.call(message, "store"))
 object.store = message.store;
 return object;

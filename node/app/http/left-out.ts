@@ -15,7 +15,7 @@ import type { Submission } from '../submit/job/submission.ts'
 import { checkGranted, GrantError } from '../../core/disk/granted.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-type UploadSources = Pick<JobSubmission, 'data' | 'image'> & { command?: readonly string[] }
+type UploadSources = Pick<JobSubmission, 'data' | 'image'>
 
 type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
@@ -95,9 +95,9 @@ function partsOf(request: Workload): ReadonlyArray<{ job: UploadSources; map?: I
 
 async function excludedFileNotes(
   node: SwarmNode,
-  { data = [], image = '', command }: UploadSources
+  { data = [], image = '' }: UploadSources
 ): Promise<string[]> {
-  const notes = data.length === 0 ? [] : await node.data.leftOut(data, command)
+  const notes = data.length === 0 ? [] : await node.data.leftOut(data)
   if (!isAbsolute(image)) return notes
   checkGranted(image)
   const { leftOutOfImage } = await import('../../files/images/file/build.ts')

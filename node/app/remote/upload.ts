@@ -11,8 +11,7 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import { selectEntries } from '../../files/archive/select.ts'
-import { isMounted } from '../../files/data/mounted.ts'
-import { leftOutOfSet, scan } from '../../files/data/scan.ts'
+import { leftOutOfSet, scanTree } from '../../files/data/scan.ts'
 import { readRequirementsFile } from '../../lease/environment/packages/requirements-file.ts'
 import { sendLine, takeSendLines } from '../../lease/environment/packages/supplied.ts'
 import { outputNote } from '../../workloads/base/output-note.ts'
@@ -154,7 +153,7 @@ export class Upload {
   }
 
   /** Snapshots the datasets. Returns their local paths, to exclude them from the working directory. */
-  async #addData({ data = [], command }: Job): Promise<string[]> {
+  async #addData({ data = [] }: Job): Promise<string[]> {
     const roots: string[] = []
     for (const dataset of data) {
       const root = dataset.path ?? ''
@@ -164,12 +163,13 @@ export class Upload {
       if (dataset.convertedFrom !== undefined && isAbsolute(dataset.convertedFrom))
         this.files.add(dataset.convertedFrom)
       delete dataset.convertedFrom
-      const found = await scan(root, false, false, dataset.except)
+      const { files: found, entries } = await scanTree(root, false, false, dataset.except)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
-      const snapshot = await this.#snapshot([], files)
+      const folders = entries.flatMap(({ path, target }) => (target === undefined ? join(root, path) : []))
+      const snapshot = await this.#snapshot(folders, files)
       this.datasets.push({ name: dataset.name, snapshot: basename(snapshot) })
       dataset.path = join(snapshot, root)
-      for (const note of await leftOutOfSet(root, isMounted(dataset.name, command), dataset.except))
+      for (const note of await leftOutOfSet(root, dataset.except))
         this.leftOut.add(`of the dataset ${dataset.name} (${root}): ${note}`)
       if (dataset.except !== undefined) dataset.except = []
       roots.push(root)

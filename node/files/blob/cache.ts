@@ -151,8 +151,9 @@ export class BlobCache {
     const folder = this.#folder(key, diskBytes)
     try {
       const blob = await CachedBlob.create(folder, manifest)
-      await this.#linkFromOthers(blob, requester)
+      const needsCopies = await this.#linkFromOthers(blob, requester)
       await this.#evict(diskBytes, blob.missingBytes)
+      if (needsCopies) await this.#linkFromOthers(blob, requester, true)
       const entry = { diskBytes, usedAt: 0, holders: new Set<string>(), keptUntilAt: 0, blob: Promise.resolve(blob) }
       this.#entries.set(key, entry)
       return entry
@@ -267,17 +268,20 @@ export class BlobCache {
   /**
    * Links the files that other versions of a data set have in common with this one, so that only changed files are
    * fetched. Other requesters' blobs are left out, and so are blobs that would have to be verified first.
+   * Resolves with whether some can only be copied, which needs room.
    */
-  async #linkFromOthers(blob: CachedBlob, requester: PeerId | undefined): Promise<void> {
+  async #linkFromOthers(blob: CachedBlob, requester: PeerId | undefined, mayCopy = false): Promise<boolean> {
+    let needsCopies = false
     for (const [key, entry] of this.#entries) {
       const digest = digestOf(key)
       if (key !== keyOf(digest, undefined) && key !== keyOf(digest, requester)) continue
       if (!(await CachedBlob.isTrusted(this.#folder(key, entry.diskBytes)))) continue
       const other = await this.#load(key, entry).catch(() => undefined)
-      if (other !== undefined) await blob.linkFrom(other)
+      if (await (other && blob.linkFrom(other, mayCopy))) needsCopies = true
       if (entry.holders.size === 0) await this.#unload(entry)
     }
     await blob.save()
+    return needsCopies
   }
 
   /** Releases all blobs of this holder. Never rejects. */

@@ -4,15 +4,15 @@
  * verified again only after a reboot.
  */
 import { randomUUID } from 'node:crypto'
-import { chmodSync, closeSync, constants, ftruncateSync, linkSync, openSync, statSync } from 'node:fs'
-import { chmod, type FileHandle, mkdir, open, readFile, realpath, rm, writeFile } from 'node:fs/promises'
+import { chmodSync, closeSync, constants, ftruncateSync, linkSync, openSync, type Stats, statSync, utimesSync } from 'node:fs'
+import { copyFile, type FileHandle, mkdir, open, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
 import type { ChunkTarget, ServedBlob } from './source.ts'
-import type { Manifest } from './manifest.ts'
+import type { Attributes, Manifest } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
@@ -164,8 +164,17 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
       ftruncateSync(handle, sizeBytes)
       closeSync(handle)
     }
-    if (((stats?.mode ?? 0) & 0o777) !== 0o644) chmodSync(path, 0o644)
+    this.setAttributes(file, path, stats?.size === sizeBytes ? stats : undefined)
     linkSync(path, to)
+  }
+
+  /** Gives a file, or a copy of it, the time and the executable bit of the manifest. @param now what it has already */
+  setAttributes(file: number, path = this.filePath(file), now?: Stats): void {
+    const attributes = this.sealed.files[file]!
+    const { mtimeUs } = attributes
+    if (((now?.mode ?? 0) & 0o777) !== modeOf(attributes)) chmodSync(path, modeOf(attributes))
+    if (mtimeUs !== undefined && Math.abs((now?.mtimeMs ?? 0) * 1000 - mtimeUs) > 2)
+      utimesSync(path, mtimeUs / 1e6, mtimeUs / 1e6)
   }
 
   /** Imports a complete file whose content is already verified. Rejects with `disk-full` or the file system's error. */
@@ -173,30 +182,45 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     const path = this.filePath(file)
     await rm(path, { force: true })
     await linkOrCopy(await realpath(from), path).catch(asDiskError)
-    await chmod(path, 0o644)
+    this.setAttributes(file)
     const { firstChunk, chunkCount } = this.sealed.files[file]!
     for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.set(index)
   }
 
   /**
    * Links the complete files of another blob that are identical to files of this one. Later writes to either are
-   * harmless: equal digests mean equal bytes at the same offsets.
+   * harmless: equal digests mean equal bytes at the same offsets. Links share their time and mode, so a file that
+   * differs in these needs a copy. Resolves with whether any still does.
    */
-  async linkFrom(other: CachedBlob): Promise<void> {
+  async linkFrom(other: CachedBlob, mayCopy = false): Promise<boolean> {
     // The key includes the size: with a wrong size, `linkEarly` would truncate the other blob's file.
     const keyOf = ({ sealed }: CachedBlob, file: number): string =>
       `${sealed.files[file]!.sizeBytes} ${fileContentKey(sealed, file)}`
-    const otherFilesByKey = new Map<string, number>()
-    for (const file of other.sealed.files.keys()) if (other.hasFile(file)) otherFilesByKey.set(keyOf(other, file), file)
-    for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
-      const otherFile = otherFilesByKey.get(keyOf(this, file))
-      if (otherFile === undefined || this.hasFile(file)) continue
-      // A file that cannot be linked is fetched.
-      const linked = other.linkFile(otherFile, this.filePath(file)).then(() => {
-        for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.set(index)
-      })
-      await linked.catch(() => {})
+    const linkKeyOf = (blob: CachedBlob, file: number): string => {
+      const attributes = blob.sealed.files[file]!
+      return `${attributes.mtimeUs} ${modeOf(attributes)} ${keyOf(blob, file)}`
     }
+    const complete = [...other.sealed.files.keys()].filter((file) => other.hasFile(file))
+    const linkable = new Map(complete.map((file) => [linkKeyOf(other, file), file]))
+    const copyable = new Map(complete.map((file) => [keyOf(other, file), file]))
+    let needsCopies = false
+    for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
+      const otherFile = copyable.get(keyOf(this, file))
+      if (otherFile === undefined || this.hasFile(file)) continue
+      const twin = linkable.get(linkKeyOf(this, file))
+      if (twin === undefined && !mayCopy) {
+        needsCopies = true
+        continue
+      }
+      try {
+        if (twin !== undefined) await other.linkFile(twin, this.filePath(file))
+        else await copyFile(other.filePath(otherFile), this.filePath(file), constants.COPYFILE_FICLONE)
+        for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.set(index)
+      } catch {
+        // The file is fetched instead.
+      }
+    }
+    return needsCopies
   }
 
   /** Bytes of the chunks that have not arrived. */
@@ -225,7 +249,12 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
 
   async #write(index: number, bytes: Uint8Array): Promise<void> {
     const { file, at } = this.sealed.chunks[index]!
-    await this.#withFile(file, (handle) => writeAll(handle, bytes, at)).catch(asDiskError)
+    const { mtimeUs } = this.sealed.files[file]!
+    await this.#withFile(file, async (handle) => {
+      await writeAll(handle, bytes, at)
+      // A program can ask for the time of a file that is still arriving. Not every file system takes one.
+      if (mtimeUs !== undefined) await handle.utimes(mtimeUs / 1e6, mtimeUs / 1e6).catch(() => {})
+    }).catch(asDiskError)
     if (this.#completesFile(file, index) && !(await this.#matchesDigest(file))) this.#discardCorruptFile(file)
     this.have.set(index)
     this.#isUnsaved = true
@@ -292,6 +321,11 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     if (this.#isUnsaved) await this.save()
     await this.#saving.idle()
   }
+}
+
+/** The files belong to the node, which writes them, and a job's user must be able to read them. */
+function modeOf({ mode = 0 }: Attributes): number {
+  return (mode & 0o100) === 0 ? 0o644 : 0o755
 }
 
 /** Identifies a file's content by its digest, by those of its chunks, or by its URL and ETag. */

@@ -10,11 +10,13 @@ import { returnBuffer } from './buffer-pool.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { readExactly, sha256 } from './file-io.ts'
 import {
+  type Attributes,
   chunkBytesFor,
   fixedChunker,
   impliedManifest,
   type Manifest,
   type ManifestChunk,
+  type ManifestEntry,
   encodeBlobManifest
 } from './manifest.ts'
 import type { ServedBlob } from './source.ts'
@@ -29,6 +31,7 @@ export interface SourceFile {
   file: string
   /** The byte range to use, if it is only part of `file`. */
   part?: { start: number; sizeBytes: number }
+  attributes?: Attributes
 }
 
 /**
@@ -37,24 +40,24 @@ export interface SourceFile {
  * file system's error.
  * @param name the display name
  */
-export async function buildManifest(files: readonly SourceFile[], name = '', signal?: AbortSignal): Promise<Manifest> {
+export async function buildManifest(files: readonly SourceFile[], name = '', signal?: AbortSignal, entries: readonly ManifestEntry[] = []): Promise<Manifest> {
   const sized = await Promise.all(
-    files.map(async ({ path, file, part }) => {
+    files.map(async ({ path, file, part, attributes }) => {
       const { size } = await stat(file)
-      return { path, file, size, ...(part ?? { start: 0, sizeBytes: size }) }
+      return { path, file, size, attributes, ...(part ?? { start: 0, sizeBytes: size }) }
     })
   )
   const chunkBytes = chunkBytesFor(sized)
   const rows: Array<{ path: string; chunks: ManifestChunk[] }> = []
-  for (const { path, file, size, start, sizeBytes } of sized) {
+  for (const { path, file, size, start, sizeBytes, attributes } of sized) {
     signal?.throwIfAborted()
     await using handle = await open(file, 'r')
     const digests = await hashChunks(handle, sizeBytes, chunkBytes, start)
     if (digests === undefined || (await handle.stat()).size !== size)
       throw new BlobError(BlobErrorCode.changed, `${file} changed while it was read: wait until it is fully written`)
-    rows.push({ path, chunks: chunksFrom(digests, sizeBytes, chunkBytes) })
+    rows.push({ path, ...attributes, chunks: chunksFrom(digests, sizeBytes, chunkBytes) })
   }
-  return encodeBlobManifest({ name, chunker: fixedChunker(chunkBytes), files: rows })
+  return encodeBlobManifest({ name, chunker: fixedChunker(chunkBytes), files: rows, entries })
 }
 
 /**

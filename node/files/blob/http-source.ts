@@ -6,7 +6,7 @@ import { Semaphore } from '../../core/semaphore.ts'
 import { ByteReader } from './byte-reader.ts'
 import { sourceError } from './errors.ts'
 import { MeshConnection } from './mesh-connection.ts'
-import { MAX_MANIFEST_BYTES } from './manifest.ts'
+import { MAX_ENCODED_BYTES, MAX_MANIFEST_BYTES } from './manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from './source.ts'
 import { receiveChunks, peerReplyError, writeRanges } from './wire.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
@@ -50,7 +50,7 @@ export class HttpSource implements BlobSource {
   }
 
   async manifest(address: Digest, signal: AbortSignal): Promise<Uint8Array> {
-    return await this.#getBody(`/blob/${address}/manifest`, MAX_MANIFEST_BYTES, signal)
+    return await this.#getBody(`/blob/${address}/manifest`, MAX_ENCODED_BYTES, signal)
   }
 
   async have(address: Digest, signal: AbortSignal): Promise<Uint8Array> {

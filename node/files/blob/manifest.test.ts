@@ -12,6 +12,7 @@ import {
   chunkBytesFor,
   chunksOf,
   impliedManifest,
+  MAX_ENCODED_BYTES,
   MAX_MANIFEST_BYTES,
   decodeBlobManifest,
   encodeBlobManifest
@@ -90,7 +91,7 @@ test('a manifest with unsafe paths or chunk sizes is refused', (t) => {
   t.throws(() => seal(['a'], [{ ...chunk, length: 17 * MIB }]), { code: 'manifest' })
   t.throws(() => seal(['a'], [{ ...chunk, length: 0 }]), { code: 'manifest' })
   t.throws(() => seal(['a'], [{ ...chunk, sha256: new Uint8Array(31) }]), { code: 'manifest' })
-  for (const bytes of [new Uint8Array(0), new Uint8Array([0xff, 0xff]), new Uint8Array(MAX_MANIFEST_BYTES + 1)])
+  for (const bytes of [new Uint8Array(0), new Uint8Array([0xff, 0xff]), new Uint8Array(MAX_ENCODED_BYTES + 1)])
     t.throws(() => decodeBlobManifest(bytes), { code: 'manifest' })
 })
 

@@ -6,17 +6,19 @@
 import { hash } from 'node:crypto'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { wire } from '../../../proto/wire.ts'
-import { pathProblem } from '../archive/names.ts'
+import { pathProblem, targetProblem } from '../archive/names.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { omitUndefined } from '../../core/given.ts'
 
 const MIB = 1024 * 1024
 
 /**
- * Maximum size of an encoded manifest. Each chunk takes 40 bytes, so 1 MiB chunks suffice for 100 GiB. Larger blobs use
+ * Maximum size of a manifest's names and digests. Each chunk takes 40 bytes, so 1 MiB chunks suffice for 100 GiB. Larger blobs use
  * larger chunks.
  */
 export const MAX_MANIFEST_BYTES: number = 4 * MIB
+/** Maximum size of an encoded manifest, with its times, modes, directories and links. */
+export const MAX_ENCODED_BYTES: number = 4 * MAX_MANIFEST_BYTES
 /** The default and minimum chunk size. */
 export const CHUNK_BYTES: number = MIB
 /** The maximum chunk size, enough for 1.6 TiB. A chunk stays in memory until it is verified. */
@@ -28,6 +30,8 @@ const ENCODED_FILE_BYTES = 24
 export const MAX_CHUNKS: number = MAX_MANIFEST_BYTES / 40
 /** Limited because the folders are created in a lease before any data arrives. */
 const MAX_FOLDERS = 100_000
+/** More files than this do not fit into `MAX_MANIFEST_BYTES`. */
+const MAX_NAMES = MAX_MANIFEST_BYTES / 8
 
 /** One chunk: the unit that is transferred and verified. */
 export interface Chunk {
@@ -43,8 +47,25 @@ export interface Chunk {
   at: number
 }
 
+/** What a file or directory has besides its content. A model hub and a web server name neither. */
+export interface Attributes {
+  /** The modification time, in microseconds since the epoch. */
+  mtimeUs?: number
+  /** The permission bits. */
+  mode?: number
+}
+
+/**
+ * A directory, or with a `target` a symlink that stays in the blob. What a link leads to is also among the files, under
+ * the link's name, for readers that have no links.
+ */
+export interface ManifestEntry extends Attributes {
+  path: string
+  target?: string
+}
+
 /** One file. An empty one has no chunks. */
-export interface ManifestFile {
+export interface ManifestFile extends Attributes {
   /** Relative path with `/`; '' for the only file of a blob without names. */
   path: string
   sizeBytes: number
@@ -74,6 +95,7 @@ export interface Manifest {
   sizeBytes: number
   files: readonly ManifestFile[]
   chunks: readonly Chunk[]
+  entries?: readonly ManifestEntry[]
   /** The repository of a model hub that has the files, and its commit: `OWNER/MODEL@COMMIT`. Absent for other blobs. */
   hub?: string
   /** The origin of the bucket or web server that has the files, `#`, and the digest of their URL. */
@@ -93,10 +115,11 @@ export interface ManifestParts {
   chunker: string
   /** A file with a digest of its own is verified as a whole. */
   files: ReadonlyArray<
-    | { path: string; chunks: readonly ManifestChunk[] }
+    | ({ path: string; chunks: readonly ManifestChunk[] } & Attributes)
     | { path: string; sizeBytes: number; sha256: Uint8Array }
-    | { path: string; sizeBytes: number; etag: string }
+    | ({ path: string; sizeBytes: number; etag: string } & Attributes)
   >
+  entries?: readonly ManifestEntry[]
   hub?: string
   store?: string
 }
@@ -115,22 +138,29 @@ export function chunkBytesFor(files: ReadonlyArray<{ path: string; sizeBytes: nu
 }
 
 /** Encodes and validates a manifest. Throws `manifest`. */
-export function encodeBlobManifest({ name, chunker, files, hub, store }: ManifestParts): Manifest {
+export function encodeBlobManifest({ name, chunker, files, entries, hub, store }: ManifestParts): Manifest {
   const rows = files.map((file) =>
     'sizeBytes' in file
       ? { ...file, chunks: [] }
-      : { path: file.path, chunks: [...file.chunks], sizeBytes: totalLength(file.chunks) }
+      : { ...file, chunks: [...file.chunks], sizeBytes: totalLength(file.chunks) }
   )
   const sizeBytes = rows.reduce((total, row) => total + row.sizeBytes, 0)
   return decodeBlobManifest(
-    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...omitUndefined({ hub, store }) }).finish()
+    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...omitUndefined({ hub, store, entries: entries && [...entries] }) }).finish()
   )
+}
+
+/** The digest that a manifest would have with only the names and contents of its files. Touching a file keeps it. */
+export function contentDigestOf({ bytes }: Pick<Manifest, 'bytes'>): Digest {
+  const decoded = wire.BlobManifest.decode(bytes)
+  const files = decoded.files.map(({ mtimeUs: _, mode: __, ...content }) => content)
+  return hash('sha256', wire.BlobManifest.encode({ ...decoded, files, entries: [] }).finish())
 }
 
 /** Decodes and validates a manifest, and checks its digest if one is given. Throws `manifest`. */
 export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest {
-  if (bytes.length > MAX_MANIFEST_BYTES)
-    throw invalidManifestError(`it has ${bytes.length} bytes, and at most ${MAX_MANIFEST_BYTES} are allowed`)
+  if (bytes.length > MAX_ENCODED_BYTES)
+    throw invalidManifestError(`it has ${bytes.length} bytes, and at most ${MAX_ENCODED_BYTES} are allowed`)
   const actualDigest = hash('sha256', bytes)
   if (digest !== undefined && digest !== actualDigest)
     throw invalidManifestError(`its digest is ${actualDigest}, but ${digest} was asked for`)
@@ -140,7 +170,7 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
   if (hub !== '' && store !== '') throw invalidManifestError('it names both a hub and a store')
   const files: ManifestFile[] = []
   const chunks: Chunk[] = []
-  for (const { path, sizeBytes, chunks: listedChunks, sha256: fileDigest, etag } of decoded.files) {
+  for (const { path, sizeBytes, chunks: listedChunks, sha256: fileDigest, etag, mtimeUs, mode } of decoded.files) {
     const firstChunk = chunks.length
     const hasFileDigest = fileDigest.length === 32 && listedChunks.length === 0
     const isObject = store !== '' && etag !== '' && fileDigest.length + listedChunks.length === 0
@@ -165,10 +195,17 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
       firstChunk,
       chunkCount: fileChunks.length,
       ...digestField,
+      ...attributesOf(mtimeUs, mode),
       ...(isObject && { object: { store, etag } })
     })
   }
-  checkPaths(files)
+  if (chunks.length > MAX_CHUNKS) throw invalidManifestError('it has too many chunks')
+  const entries = decoded.entries.map(({ path, target, mtimeUs, mode }) => ({
+    path,
+    ...(target !== '' && { target }),
+    ...attributesOf(mtimeUs, mode)
+  }))
+  checkPaths(files, entries)
   const sizeBytes = files.reduce((total, file) => total + file.sizeBytes, 0)
   if (sizeBytes !== decoded.sizeBytes)
     throw invalidManifestError(`it announces ${decoded.sizeBytes} bytes, but its files have ${sizeBytes}`)
@@ -179,8 +216,14 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
     sizeBytes,
     files,
     chunks,
+    ...(entries.length > 0 && { entries }),
     ...omitUndefined({ hub: hub || undefined, store: store || undefined })
   }
+}
+
+function attributesOf(mtimeUs: number, mode: number): Attributes {
+  const isTime = mtimeUs > 0 && Number.isSafeInteger(mtimeUs)
+  return { ...(isTime && { mtimeUs }), ...(mode !== 0 && { mode: mode & 0o777 }) }
 }
 
 /** Derives the fixed-size chunks of a file that has no chunk digests. Throws `manifest`. */
@@ -242,7 +285,8 @@ interface DecodedManifest {
   name: string
   sizeBytes: number
   chunker: string
-  files: Array<{ path: string; sizeBytes: number; chunks: ManifestChunk[]; sha256: Uint8Array; etag: string }>
+  files: Array<{ path: string; sizeBytes: number; chunks: ManifestChunk[]; sha256: Uint8Array; etag: string } & Required<Attributes>>
+  entries: Array<Required<ManifestEntry>>
   hub: string
   store: string
 }
@@ -260,18 +304,23 @@ function decode(bytes: Uint8Array): DecodedManifest {
  * Checks the paths, which become files on somebody's disk. They must be relative and distinct, and no file may also be
  * a folder.
  */
-function checkPaths(files: readonly ManifestFile[]): void {
+function checkPaths(files: readonly ManifestFile[], entries: readonly ManifestEntry[]): void {
   if (files.length === 0) throw invalidManifestError('it has no files')
-  if (files.length === 1 && files[0]?.path === '') return
-  const paths = new Set<string>()
-  for (const { path } of files) {
+  if (files.length === 1 && files[0]?.path === '' && entries.length === 0) return
+  if (Math.max(files.length, entries.length) > MAX_NAMES) throw invalidManifestError('it has too many names')
+  for (const { path } of [...files, ...entries])
     if (pathProblem(path) !== undefined || /[\u0000-\u001f\u007f]/.test(path))
       throw invalidManifestError(`${JSON.stringify(path.slice(0, 100))} is not a relative path`)
+  for (const { path, target } of entries)
+    if (target !== undefined && targetProblem(path, target) !== undefined)
+      throw invalidManifestError(`the link ${JSON.stringify(path)} leads outside`)
+  const paths = new Set<string>()
+  for (const { path } of files) {
     if (paths.has(path)) throw invalidManifestError(`${JSON.stringify(path)} appears twice`)
     paths.add(path)
   }
   const folders = new Set<string>()
-  for (const path of paths) {
+  for (const path of [...paths, ...entries.map(({ path, target }) => (target === undefined ? `${path}/` : path))]) {
     for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1)) folders.add(path.slice(0, end))
     if (folders.size > MAX_FOLDERS) throw invalidManifestError(`it has more than ${MAX_FOLDERS} directories`)
   }

@@ -10,12 +10,12 @@ import { wire } from '../../../proto/wire.ts'
 import type { ByteReader } from './byte-reader.ts'
 import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
 import type { ServedBlob, ReceivedChunk, WantedChunk } from './source.ts'
-import { MAX_CHUNK_BYTES, MAX_MANIFEST_BYTES } from './manifest.ts'
+import { MAX_CHUNK_BYTES, MAX_ENCODED_BYTES } from './manifest.ts'
 
 /** Enough for an address, a job ID and 64 ranges. */
 export const MAX_REQUEST_BYTES = 4096
 /** Enough for a manifest, plus some headroom. */
-export const MAX_REPLY_BYTES: number = MAX_MANIFEST_BYTES + 65_536
+export const MAX_REPLY_BYTES: number = MAX_ENCODED_BYTES + 65_536
 /** Maximum chunks per request. */
 export const MAX_REQUEST_CHUNKS = 64
 /** Maximum file URLs per request. */

@@ -33,6 +33,7 @@ interface StoredObject {
   path: string
   sizeBytes: number
   etag: string
+  mtimeUs?: number
 }
 
 /**
@@ -66,7 +67,7 @@ async function findObject(client: S3Client, key: string, signal: AbortSignal): P
     const { status, headers } = await client.send({ method: 'HEAD', key, headers: acceptHeaders, signal })
     const sizeBytes = Number(headers['content-length'])
     if (status !== 200 || sizeBytes === 0) break
-    if (sizeBytes > 0) found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag) }
+    if (sizeBytes > 0) found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag), ...timeOf(headers['last-modified']) }
     if (found !== undefined && found.etag !== '') break
   }
   return found
@@ -88,7 +89,7 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
       const key = isEncoded ? unescape(rawKey.replaceAll('+', ' ')) : rawKey
       if (!key.startsWith(prefix) || !/^\d+$/.test(size)) throw invalid()
       const path = key.slice(prefix.length)
-      objects.push({ path, sizeBytes: Number(size), etag })
+      objects.push({ path, sizeBytes: Number(size), etag, ...timeOf(textOf(row, 'LastModified')) })
       listBytes += Buffer.byteLength(path) + etag.length + ROW_BYTES
     }
     if (listBytes > MAX_MANIFEST_BYTES || objects.length > MAX_CHUNKS)
@@ -101,6 +102,11 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
     tokens.add(token)
     query['continuation-token'] = token
   }
+}
+
+function timeOf(lastModified = ''): Pick<StoredObject, 'mtimeUs'> {
+  const ms = Date.parse(lastModified)
+  return ms > 0 ? { mtimeUs: ms * 1000 } : {}
 }
 
 /** Drops the empty objects that web consoles and file system adapters create as directory markers. */

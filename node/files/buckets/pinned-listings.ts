@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/queues.ts'
-import { type Manifest, decodeBlobManifest } from '../blob/manifest.ts'
+import { contentDigestOf, type Manifest, decodeBlobManifest } from '../blob/manifest.ts'
 
 /** The least recently used listings are deleted first. */
 const MAX_LISTINGS = 100
@@ -20,7 +20,9 @@ export class PinnedListings {
     this.#dir = dir
   }
 
-  async add({ digest, bytes }: Manifest): Promise<void> {
+  /** Resolves with its key, which leaves out times and modes, so that touching a file repeats no work. */
+  async add({ bytes }: Manifest): Promise<Digest> {
+    const digest = contentDigestOf({ bytes })
     await this.#writes.run(async () => {
       await mkdir(this.#dir, { recursive: true, mode: 0o700 })
       await replaceFile(join(this.#dir, digest), bytes)
@@ -28,13 +30,15 @@ export class PinnedListings {
       const files = await Promise.all(paths.map(async (path) => ({ path, usedAt: (await stat(path)).mtimeMs })))
       for (const { path } of files.sort((a, b) => b.usedAt - a.usedAt).slice(MAX_LISTINGS)) await rm(path)
     })
+    return digest
   }
 
   /** Undefined if it is gone or damaged. */
   async get(digest: Digest): Promise<Manifest | undefined> {
     const path = join(this.#dir, digest)
     try {
-      const manifest = decodeBlobManifest(await readFile(path), digest)
+      const manifest = decodeBlobManifest(await readFile(path))
+      if (contentDigestOf(manifest) !== digest) return undefined
       await utimes(path, new Date(), new Date())
       return manifest
     } catch {

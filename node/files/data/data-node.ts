@@ -12,7 +12,6 @@ import { withDatasetName } from './errors.ts'
 import type { PinnedSets } from './pinned-sets.ts'
 import type { DatasetCopies } from './dataset-copies.ts'
 import type { ResultPins } from './result-pins.ts'
-import { isMounted } from './mounted.ts'
 import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
 import type { BucketLogin, Location } from '../buckets/logins.ts'
@@ -47,7 +46,7 @@ export interface DataNode {
   copyFiles(set: RequestedData & { listing: Digest }, dir: string): Promise<string | undefined>
   readonly resultPins: Pick<ResultPins, 'reserve' | 'reserved' | 'once'>
   /** One message for each credential file that is excluded from these datasets. */
-  leftOut(sets: readonly RequestedData[], command?: readonly string[]): Promise<string[]>
+  leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** Resolves a model address to its current commit. Rejects with `ModelError`. */
   pin(address: string, requestContext: ModelRequestContext): Promise<string>
   /** A model's config and file sizes. Undefined if the hub does not provide them. */
@@ -107,7 +106,7 @@ export function createDataNode(
       return await withDatasetName(name, datasetCopies.add(set, dir))
     },
     resultPins,
-    leftOut: async (sets, command = []) => await exclusionNotes(library, sets, command),
+    leftOut: async (sets) => await exclusionNotes(library, sets),
     pin: async (address, requestContext) => (await models.list(address, requestContext)).address,
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
@@ -126,9 +125,8 @@ export function createDataNode(
     },
     async pinUrl(url, endpoint) {
       const location = buckets.locate({ url, endpoint })
-      const manifest = await buckets.list(location)
-      await buckets.pinned.add(manifest)
-      return { ...omitUndefined({ endpoint: location.endpoint }), listing: manifest.digest }
+      const listing = await buckets.pinned.add(await buckets.list(location))
+      return { ...omitUndefined({ endpoint: location.endpoint }), listing }
     },
     useToken: (token, hub) => models.useToken(token, hub),
     useLogin: (image, login) => images.useLogin(image, login)
@@ -137,13 +135,12 @@ export function createDataNode(
 
 async function exclusionNotes(
   library: DataLibrary,
-  data: readonly RequestedData[],
-  command: readonly string[]
+  data: readonly RequestedData[]
 ): Promise<string[]> {
   const notes: string[] = []
   for (const { name, except, path = library.names().find((dataset) => dataset.name === name)?.path } of data)
     if (path !== undefined && isLocalDataPath(path))
-      for (const note of await leftOutOfSet(path, isMounted(name, command), except))
+      for (const note of await leftOutOfSet(path, except))
         notes.push(`of the dataset ${name} (${path}): ${note}`)
   return notes
 }

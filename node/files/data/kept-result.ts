@@ -1,5 +1,6 @@
 /** A job result that remains stored on its provider, because a later job needs it. */
-import { mkdir, rm } from 'node:fs/promises'
+import { chmodSync, utimesSync } from 'node:fs'
+import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
@@ -8,9 +9,10 @@ import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { fetchBlob } from '../blob/fetch.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { checkPaths } from './scan.ts'
+import { createTree, ifSupported } from './set-tree.ts'
 
 /** The maximum length of an entry in `leftOut`. */
-export const MAX_NOTE_LENGTH = 1000
+const MAX_NOTE_LENGTH = 1000
 
 const COUNT = z.int().min(0)
 const KEPT_RESULT_SCHEMA = z.object({
@@ -22,7 +24,7 @@ const KEPT_RESULT_SCHEMA = z.object({
   untilAt: COUNT,
   /** The provider's network addresses. */
   addrs: z.array(z.string().max(512)).max(64),
-  /** Warnings about result entries that the manifest cannot represent, see `leftOutOfResult`. Absent if not recorded. */
+  /** Warnings about entries that the manifest lacks. Only the record of a result that 0.8.0 kept has them. */
   leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
 })
 export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>
@@ -49,8 +51,14 @@ export async function fetchResult(
     const blob = await CachedBlob.create(downloadDir, resultManifest)
     try {
       await fetchBlob({ manifest: resultManifest, sources: [source], into: blob, signal }).done
-      await mkdir(folder, { recursive: true })
-      for (const [file, { path }] of resultManifest.files.entries()) await blob.linkFile(file, join(folder, path))
+      const addFile = async (file: number, to: string): Promise<void> => {
+        const { mode = 0o644, mtimeUs } = resultManifest.files[file]!
+        await blob.linkFile(file, to)
+        ifSupported(() => chmodSync(to, (mode & 0o755) | 0o400))
+        if (mtimeUs !== undefined) ifSupported(() => utimesSync(to, mtimeUs / 1e6, mtimeUs / 1e6))
+      }
+      const hasLinks = await symlink('.', join(downloadDir, 'probe')).then(() => true, () => false)
+      await createTree(folder, resultManifest, { addFile, keepsModes: true, hasLinks, signal })
     } finally {
       await blob.close()
     }

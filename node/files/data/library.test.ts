@@ -1,7 +1,7 @@
 import { mkdir, rm, stat, symlink, truncate, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { decodeBlobManifest } from '../blob/manifest.ts'
+import { contentDigestOf, decodeBlobManifest } from '../blob/manifest.ts'
 import { openStore } from '../../core/store/store.ts'
 import { library, noise, scratch, writeSet } from './_sets.ts'
 import { DataLibrary } from './library.ts'
@@ -26,7 +26,7 @@ test('a set lists its files in order, no chunk spans two files, and equal conten
   t.is(sealed.sizeBytes, 3 * MIB + 15)
   t.deepEqual(decodeBlobManifest(sealed.bytes, sealed.digest).chunks, sealed.chunks)
   const again = await made.hash(await writeSet(join(dir, 'two'), files))
-  t.is(again.sealed.digest, sealed.digest, 'in another folder too')
+  t.is(contentDigestOf(again.sealed), contentDigestOf(sealed), 'in another folder too')
   for (const { index, file, at, length } of sealed.chunks) {
     const content = Buffer.from(files[sealed.files[file]!.path as keyof typeof files] as Uint8Array)
     t.true(content.subarray(at, at + length).equals((await set.read(index))!), `chunk ${index}`)

@@ -23,7 +23,7 @@ import {
 import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
-import { type FileStamp, type FoundFile, sameStamp, scan, stampOf } from './scan.ts'
+import { type FileStamp, type FoundFile, sameStamp, scan, scanTree, stampOf } from './scan.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 import { omitUndefined } from '../../core/given.ts'
 
@@ -143,19 +143,19 @@ export class DataLibrary {
   async hash(root: string, isResult = false, except?: readonly string[]): Promise<InPlaceSet> {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
       throw new DataError(DataErrorCode.missing, `the path is longer than ${MAX_ROOT_BYTES} bytes: use a shorter one`)
-    const scannedFiles = await scan(root, false, isResult, except)
+    const { files: scannedFiles, entries } = await scanTree(root, false, isResult, except)
     const chunkBytes = chunkBytesOf(root, scannedFiles)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     const findings: Finding[] = []
     for (const scanned of scannedFiles) {
       const { digests, secrets } = await this.#hashed(scanned, chunkBytes)
       const chunks = chunksFrom(digestBytes(digests), scanned.stamp.sizeBytes, chunkBytes)
-      files.push({ path: scanned.path, chunks })
+      files.push({ path: scanned.path, chunks, ...scanned.attributes })
       if (secrets !== undefined) findings.push({ ...secrets, file: scanned.file })
     }
     const present = new Set(scannedFiles.map(({ file }) => file))
     await this.#forgetDigests((await this.#filesBelow(root)).filter((file) => !present.has(file)))
-    const manifest = encodeBlobManifest({ name: '', chunker: fixedChunker(chunkBytes), files })
+    const manifest = encodeBlobManifest({ name: '', chunker: fixedChunker(chunkBytes), files, entries })
     this.#findings.set(keyOf(root, manifest.digest), findings)
     return this.#inPlace(root, manifest, scannedFiles)
   }
@@ -256,7 +256,7 @@ export class DataLibrary {
   }
 
   /** Reads the file only if it is new or has changed. */
-  async #hashed({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<HashedFile> {
+  async #hashed({ file, stamp }: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<HashedFile> {
     const cached = await this.#cached({ file, stamp }, chunkBytes)
     if (cached?.searchedWith === SEARCH_VERSION) return cached
     const search = new SecretSearch()
@@ -269,12 +269,12 @@ export class DataLibrary {
   }
 
   /** The cached digests of a file's chunks, or undefined if the file is new or has changed. */
-  async cachedDigests(found: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array | undefined> {
+  async cachedDigests(found: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<Uint8Array | undefined> {
     const cached = await this.#cached(found, chunkBytes)
     return cached && digestBytes(cached.digests)
   }
 
-  async #cached({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<HashedFile | undefined> {
+  async #cached({ file, stamp }: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<HashedFile | undefined> {
     const bytes = await this.#section.get(`file ${file}`)
     const record = bytes && storedJson<HashedFile>(bytes)
     return record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined

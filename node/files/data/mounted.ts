@@ -20,11 +20,6 @@ function recordedDigests(command: readonly string[], name: string): string[] | u
   return suffixes.map((suffix) => /^([0-9a-f]{16}) ([0-9a-f]{16})\n/.exec(suffix)?.slice(1)).find(Boolean)
 }
 
-/** Whether the command recreates the links, empty directories and executable bits of this dataset. */
-export function isMounted(name: string, command: readonly string[]): boolean {
-  return recordedDigests(command, name) !== undefined
-}
-
 /**
  * Compares the mount recorded in the command with the current directory. Returns 'links' if the links differ, 'others'
  * if empty directories or executables differ, otherwise undefined.

@@ -7,7 +7,7 @@ import type { Placement } from '../archive/include/included.ts'
 import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
-import type { Manifest } from '../blob/manifest.ts'
+import { contentDigestOf, type Manifest } from '../blob/manifest.ts'
 import { isHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
@@ -33,7 +33,7 @@ export interface RequestedData extends Placement {
   convertedFrom?: string | undefined
   /** The bucket's endpoint, see `Location`. */
   endpoint?: string | undefined
-  /** The manifest digest, if the files were pinned at submission. */
+  /** The digest of the files' names and contents, if they were pinned at submission. */
   listing?: Digest | undefined
   /** The copy of the pinned files, if they are small. See `DatasetCopies`. */
   copy?: string | undefined
@@ -164,7 +164,7 @@ export class OwnSets {
     const pinned = listing === undefined ? undefined : await buckets.pinned.get(listing)
     const sealed = pinned ?? (await buckets.list(location, signal))
     const label = `dataset ${name} (${redactedUrl(url)})`
-    if ((listing ?? sealed.digest) !== sealed.digest)
+    if (pinned === undefined && listing !== undefined && listing !== contentDigestOf(sealed))
       throw new ChangedDatasetError(name, `${redactedUrl(url)} changed after this run began: run the command again`)
     try {
       checkPaths(sealed)

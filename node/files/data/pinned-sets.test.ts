@@ -2,6 +2,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { openStore } from '../../core/store/store.ts'
+import { contentDigestOf } from '../blob/manifest.ts'
 import { noise, scratch, writeSet } from './_sets.ts'
 import { DataLibrary } from './library.ts'
 import { PinnedSets } from './pinned-sets.ts'
@@ -42,7 +43,7 @@ test('a file that has changed or is gone is named, until it is restored', async 
     const error = await t.throwsAsync(sets.open(root, digest), { code: 'ERR_DATA_CHANGED' })
     t.true(error.message.startsWith(`${join(root, file)} was changed or removed`), error.message)
     await writeSet(root, FILES)
-    t.is((await sets.open(root, digest)).sealed.digest, digest)
+    t.is(contentDigestOf((await sets.open(root, digest)).sealed), digest)
   }
 })
 
@@ -58,7 +59,7 @@ test('a dataset can be one file', async (t) => {
 test('without its listing, a dataset must be as a whole what it was', async (t) => {
   const { root, listings, sets, digest } = await pinned(t)
   await rm(listings, { recursive: true })
-  t.is((await sets.open(root, digest)).sealed.digest, digest)
+  t.is(contentDigestOf((await sets.open(root, digest)).sealed), digest)
   await writeFile(join(root, 'b.txt'), 'two')
   await t.throwsAsync(sets.open(root, digest), { code: 'ERR_DATA_CHANGED' })
 })

@@ -2,6 +2,7 @@
  * Pins local datasets by digest, so that later jobs either get exactly the submitted files or fail.
  */
 import type { Digest } from '../../../protocol/messages/messages.ts'
+import { contentDigestOf } from '../blob/manifest.ts'
 import { PinnedListings } from '../buckets/pinned-listings.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import type { InPlaceSet } from './in-place.ts'
@@ -17,14 +18,13 @@ export class PinnedSets {
   }
 
   /**
-   * Pins the current files and returns their manifest digest.
+   * Pins the current files and returns the digest of their names and contents.
    * @param isResult whether it is a job's result, see `scan`
    * @throws DataError
    */
   async pin(root: string, isResult?: boolean, except?: readonly string[]): Promise<Digest> {
     const { sealed } = await this.#library.hash(root, isResult, except)
-    await this.#listings.add(sealed)
-    return sealed.digest
+    return await this.#listings.add(sealed)
   }
 
   /** Like `open`, but a change is noticed only when its chunk is read. Undefined if the manifest is gone. */
@@ -43,7 +43,7 @@ export class PinnedSets {
     }
     // The manifest may have been evicted, or never stored.
     const set = await this.#library.hash(root, isResult, except)
-    if (set.sealed.digest !== digest) throw changedError(root)
+    if (contentDigestOf(set.sealed) !== digest) throw changedError(root)
     return set
   }
 }

@@ -1,13 +1,13 @@
 /** Lists the files of a local dataset: a single file, or everything under a folder. Follows symlinks. */
 import type { BigIntStats, Dirent } from 'node:fs'
-import { readdir, realpath, stat } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, shownName } from '../archive/byte-names.ts'
 import { CredentialFilter } from '../archive/credential-files.ts'
-import { pathProblem } from '../archive/names.ts'
+import { pathProblem, targetProblem } from '../archive/names.ts'
 import { KEY_FILE, nodeFolderProblem } from '../archive/node-folder.ts'
-import type { Manifest } from '../blob/manifest.ts'
+import type { Attributes, Manifest, ManifestEntry } from '../blob/manifest.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
@@ -37,6 +37,13 @@ export interface FoundFile {
   path: string
   file: string
   stamp: FileStamp
+  attributes: Attributes
+}
+
+export interface FoundTree {
+  files: FoundFile[]
+  /** The directories, and the links that stay in the dataset. */
+  entries: ManifestEntry[]
 }
 
 export function stampOf({ size, mtimeNs, ctimeNs, ino }: BigIntStats): FileStamp {
@@ -48,20 +55,24 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
   return (['sizeBytes', 'mtimeNs', 'ctimeNs', 'inode'] as const).every((key) => a[key] === b[key])
 }
 
+export async function scan(...args: Parameters<typeof scanTree>): Promise<FoundFile[]> {
+  return (await scanTree(...args)).files
+}
+
 /**
- * Lists all files of a dataset except credential files, sorted.
+ * Lists everything in a dataset except credential files, sorted.
  * @param isNodeManaged whether the node itself put these files into its data directory. Any other files from there are
  * rejected
  * @param isResult whether a job wrote these files. A provider has already seen them, so none are excluded
  * @param except relative paths to skip
  * @throws DataError: missing, empty, unreadable, too-large
  */
-export async function scan(
+export async function scanTree(
   root: string,
   isNodeManaged = false,
   isResult = isNodeManaged,
   except: readonly string[] = []
-): Promise<FoundFile[]> {
+): Promise<FoundTree> {
   checkGranted(root)
   const stats = await statOf(root)
   if (stats === undefined)
@@ -69,12 +80,15 @@ export async function scan(
   const checkPath = isNodeManaged ? async (): Promise<void> => {} : rejectNodeData
   await checkPath(root, 'specify a file or directory outside it')
   const files: FoundFile[] = []
+  const entries: ManifestEntry[] = []
   const filter = isResult || !stats.isDirectory() ? undefined : await CredentialFilter.of(root)
   if (stats.isFile()) files.push(foundFile(basename(root), root, stats))
   else if (stats.isDirectory())
     await walk(root, '', {
       above: new Set([await realpath(root)]),
       files,
+      entries,
+      isLinked: false,
       refuse: checkPath,
       filter,
       skipped: new Set(except)
@@ -86,13 +100,18 @@ export async function scan(
       DataErrorCode.empty,
       `${root} contains no files${filter?.leftOut.length ? ' besides credential files, which are excluded' : ''}: specify a file or directory that contains data`
     )
-  return files.sort((a, b) => (a.path < b.path ? -1 : 1))
+  const byPath = (a: { path: string }, b: { path: string }): number => (a.path < b.path ? -1 : 1)
+  const present = new Set(['.', ...[...files, ...entries].map(({ path }) => path)])
+  // A link to something that is left out stays a copy.
+  const kept = entries.filter(({ path, target }) => target === undefined || present.has(join(dirname(path), target, '.')))
+  return { files: files.sort(byPath), entries: kept.sort(byPath) }
 }
 
-interface WalkContext {
+interface WalkContext extends FoundTree {
+  /** Whether a link led here, so that the links here mean something else than in the dataset. */
+  isLinked: boolean
   /** Real paths of the enclosing folders, to detect symlink cycles. */
   above: Set<string>
-  files: FoundFile[]
   /** Throws if a path belongs to a node's data directory. */
   refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
@@ -102,8 +121,9 @@ interface WalkContext {
 async function walk(
   folder: string,
   path: string,
-  { above: ancestors, files, refuse: checkPath, filter, skipped }: WalkContext
+  context: WalkContext
 ): Promise<void> {
+  const { above: ancestors, files, refuse: checkPath, filter, skipped, isLinked } = context
   const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw unreadableError(folder, cause)
   })
@@ -127,17 +147,19 @@ async function walk(
     if (entry.isSymbolicLink()) checkGranted(file)
     if (stats === undefined)
       throw new DataError(DataErrorCode.missing, `${file} is a broken symlink: remove it from the dataset`)
+    const target = entry.isSymbolicLink() && !isLinked ? nameOf(await readlink(file, 'buffer')) : ''
+    if (targetProblem(relativePath, target) === undefined && target.isWellFormed())
+      context.entries.push({ path: relativePath, target, ...attributesOf(await lstat(file, { bigint: true })) })
     if (stats.isFile()) files.push(foundFile(relativePath, file, stats))
     else if (stats.isDirectory()) {
       const real = await realpath(file)
       if (ancestors.has(real))
         throw new DataError(DataErrorCode.unreadable, `${file} is a symlink to one of its parent directories`)
+      context.entries.push({ path: checkedPath(relativePath, file), ...attributesOf(stats) })
       await walk(file, relativePath, {
+        ...context,
         above: new Set([...ancestors, real]),
-        files,
-        refuse: checkPath,
-        filter,
-        skipped
+        isLinked: isLinked || entry.isSymbolicLink()
       })
     } else
       throw new DataError(
@@ -153,24 +175,20 @@ async function walk(
 }
 
 /**
- * Describes what `scan` excludes: one warning for each credential file, and one for the empty directories. Much faster
+ * Describes what `scan` excludes: one warning for each credential file. Much faster
  * than `scan`, and ignores errors, which `scan` reports.
- * @param isMount whether the dataset is a mount of a task file, whose command recreates the empty directories
  * @param except what stays out, if the dataset carries an included path
  */
-export async function leftOutOfSet(root: string, isMount = false, except?: readonly string[]): Promise<string[]> {
+export async function leftOutOfSet(root: string, except?: readonly string[]): Promise<string[]> {
   if (except?.length === 0) return []
   if (except !== undefined)
     return [
       `${someNames(except.map(shownName), 10)}: --include skips secrets, caches, results and what it does not match`
     ]
   const filter = await CredentialFilter.of(root)
-  const emptyDirs: string[] = []
   let fileCount = 0
   const search = async (path: string, real: string, ancestors: readonly string[]): Promise<void> => {
     const entries = await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => undefined)
-    // Skip hidden directories, which belong to tools, such as .git/refs/tags.
-    if (entries?.length === 0 && path !== '' && !/(?:^|\/)\./.test(path)) emptyDirs.push(`${shownName(path)}/`)
     for (const entry of entries ?? []) {
       if (fileCount - filter.leftOut.length > MAX_FILES) return
       const relativePath = join(path, nameOf(entry.name))
@@ -186,15 +204,7 @@ export async function leftOutOfSet(root: string, isMount = false, except?: reado
   }
   const realRoot = await realpath(root).catch(() => root)
   await search('', realRoot, [realRoot])
-  return [...filter.notes(), ...(isMount ? [] : emptyNotes(emptyDirs))]
-}
-
-/**
- * Warns about empty directories: a program that numbers its classes by directory gets different labels without them.
- */
-export function emptyNotes(paths: readonly string[]): string[] {
-  if (paths.length === 0) return []
-  return [`${somePaths(paths)}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
+  return filter.notes()
 }
 
 export function somePaths(paths: readonly string[]): string {
@@ -213,10 +223,19 @@ async function rejectNodeData(path: string, advice: string): Promise<void> {
 }
 
 function foundFile(path: string, file: string, stats: BigIntStats): FoundFile {
+  return { path: checkedPath(path, file), file, stamp: stampOf(stats), attributes: attributesOf(stats) }
+}
+
+function attributesOf({ mtimeNs, mode }: BigIntStats): Attributes {
+  // In a manifest, 0 means that there is no time.
+  return { mtimeUs: Math.max(1, Number(mtimeNs / 1000n)), mode: Number(mode) & 0o777 }
+}
+
+function checkedPath(path: string, file: string): string {
   const problem = fileProblem(path)
   if (problem !== undefined)
     throw new DataError(DataErrorCode.unreadable, `${JSON.stringify(file)} cannot be part of a dataset: ${problem}`)
-  return { path, file, stamp: stampOf(stats) }
+  return path
 }
 
 async function statOf(file: string): Promise<BigIntStats | undefined> {
@@ -233,8 +252,8 @@ function unreadableError(file: string, cause: unknown): DataError {
 }
 
 /** Validates the paths in a manifest from another node. @throws Error if one is not allowed in a dataset */
-export function checkPaths({ files }: Pick<Manifest, 'files'>): void {
-  for (const { path } of files) {
+export function checkPaths({ files, entries = [] }: Pick<Manifest, 'files' | 'entries'>): void {
+  for (const { path } of [...files, ...entries]) {
     const problem = fileProblem(path)
     if (problem !== undefined) throw new Error(`${JSON.stringify(path)}: ${problem}`)
   }

@@ -3,17 +3,13 @@
  * are hard links into the node's cache and are filled while the job runs. The gate (`FileGate`) blocks a program that
  * opens a file until it is complete. Without a gate, the folder appears only once all files are complete.
  */
-import { chmodSync, mkdirSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { join } from 'node:path'
 import type { CachedBlob } from '../blob/cached-blob.ts'
 import { isLinkUnsupported } from '../../core/disk/hard-link.ts'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
 import { COMPLETE_MARK } from './scan.ts'
-
-/** How long to create files before yielding to the event loop. */
-const SLICE_MS = 5
+import { createTree } from './set-tree.ts'
 
 export interface SetFolderOptions {
   /** Host path of the folder. */
@@ -55,7 +51,10 @@ export class SetFolder {
       for (const file of blob.sealed.files.keys()) if (!blob.hasFile(file)) blockedFiles.add(file)
       await gate.hold([...blockedFiles].map((file) => blob.filePath(file)))
     }
-    if (!hasLinks) await this.#populate(blob, async (file, to) => await blob.linkFile(file, to))
+    if (!hasLinks) await this.#populate(blob, async (file, to) => {
+ await blob.linkFile(file, to)
+ blob.setAttributes(file, to)
+})
     signal.throwIfAborted()
     await rename(staging, folder)
     this.#release = (file) => {
@@ -101,38 +100,9 @@ export class SetFolder {
     }
   }
 
-  /**
-   * Creates the files in `staging`. This delays the job's start, so it uses synchronous calls in short time slices,
-   * which take a tenth of the time of asynchronous ones.
-   */
-  async #populate(blob: CachedBlob, add: (file: number, to: string) => Promise<void> | void): Promise<void> {
+  async #populate(blob: CachedBlob, addFile: (file: number, to: string) => Promise<void> | void): Promise<void> {
     const { staging, signal } = this.#options
     await rm(staging, { recursive: true, force: true })
-    const makeFolder = folderMaker(staging)
-    let sliceStartMonoMs = performance.now()
-    for (const [file, { path }] of blob.sealed.files.entries()) {
-      makeFolder(dirname(path))
-      await add(file, join(staging, path))
-      if (performance.now() - sliceStartMonoMs < SLICE_MS) continue
-      await yieldToEventLoop()
-      signal.throwIfAborted()
-      sliceStartMonoMs = performance.now()
-    }
+    await createTree(staging, blob.sealed, { addFile, signal })
   }
-}
-
-/**
- * Returns a function that creates each folder under `root` once. The job's user must be able to enter them, regardless
- * of this process's umask.
- */
-function folderMaker(root: string): (path: string) => void {
-  const created = new Set<string>()
-  const make = (path: string): void => {
-    if (created.has(path)) return
-    created.add(path)
-    if (path !== '.') make(dirname(path))
-    mkdirSync(join(root, path), { recursive: true })
-    chmodSync(join(root, path), 0o755)
-  }
-  return make
 }

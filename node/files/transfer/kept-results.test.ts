@@ -50,7 +50,6 @@ test('a kept result has all files of the packed one, and stays over a restart an
     signal
   )
   t.deepEqual([addrs, more.sizeBytes], [['/ip4/192.0.2.1/tcp/1'], 6 * MIB])
-  t.regex(more.leftOut?.join('\n') ?? '', /^bee\/: empty directories .*\nshards\/run: executable bits .*$/)
   t.is((await readdir(dir)).length, 1, 'the unpacked files are moved, not copied')
   await t.throwsAsync(kept.keep({ ...ask, attempt: 2, keepMs: 1 }), { code: 'refused' })
   for (const untilAt of [more.untilAt + 5000, more.untilAt]) await cache.prolong(manifest.sha256, untilAt)

@@ -11,10 +11,9 @@ import type { Clock } from '../../core/clock.ts'
 import { Queue } from '../../core/queues.ts'
 import { within } from '../../core/waiting.ts'
 import type { BlobCache } from '../blob/cache.ts'
-import { buildManifest, type SourceFile } from '../blob/chunker.ts'
-import { parseKeptResult, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
-import { leftOutOfResult } from '../data/result-notes.ts'
-import { scan } from '../data/scan.ts'
+import { buildManifest } from '../blob/chunker.ts'
+import { parseKeptResult, type KeptResult } from '../data/kept-result.ts'
+import { type FoundTree, scanTree } from '../data/scan.ts'
 import { ReportedOutside, type WrittenOutside } from '../output-schema.ts'
 import { pollUntilReady } from './ask.ts'
 import { attemptOwner, type BlobStore } from './blobs.ts'
@@ -90,13 +89,14 @@ export class KeptResults {
       let writtenOutside: WrittenOutside | undefined
       await unpackArchive(blobs.path(sha256), folder, {
         ...limits,
+        keepsModes: true,
         onTrailer: (trailer) => (writtenOutside = writtenOutsideOf(trailer))
       })
       await refuseRestored(folder)
+      const { files, entries } = await treeIn(folder)
       // Anyone who knows the manifest's digest may fetch the files. A random salt prevents deriving the digest from
       // guessed content.
-      const resultManifest = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
-      const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
+      const resultManifest = await buildManifest(files, randomBytes(16).toString('hex'), undefined, entries)
       const untilAt = clock.wallMs() + Math.min(keepMs, MAX_RETENTION_MS)
       const requester = await this.#options.onKeep(request, resultManifest.digest, untilAt)
       await cache.keep(resultManifest, folder, untilAt, requester)
@@ -106,7 +106,6 @@ export class KeptResults {
         sizeBytes: resultManifest.sizeBytes,
         untilAt,
         addrs: addrs(),
-        ...(leftOut.length === 0 ? {} : { leftOut }),
         ...(writtenOutside && { writtenOutside })
       }
     } catch (cause) {
@@ -119,13 +118,13 @@ export class KeptResults {
 }
 
 /** Lists the files. Rejects symlinks that point outside the folder, because other peers can fetch these files. */
-async function filesIn(folder: string): Promise<SourceFile[]> {
-  const files = await scan(folder, true)
+async function treeIn(folder: string): Promise<FoundTree> {
+  const tree = await scanTree(folder, true)
   const root = await realpath(folder)
-  for (const { path, file } of files)
+  for (const { path, file } of tree.files)
     if (!(await realpath(file)).startsWith(`${root}${sep}`))
       throw new Error(`${path} is a symlink that points outside the result`)
-  return files
+  return tree
 }
 
 /**

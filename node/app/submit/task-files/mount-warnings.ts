@@ -18,11 +18,6 @@ export function swarmignoreWarnings({ files }: MountTree, source: string): strin
   return [`.swarmignore excludes nothing from a mount; move what must stay here out of ${source}`]
 }
 
-/** Lists how a read-only dataset differs from the mount's files. `programs` are the executable files. */
-export function readOnlyWarning({ programs, links, emptyFolders }: MountTree, target: string): string {
-  const differences = ['an extra file .complete']
-  if (programs.length > 0) differences.push(`no executable bit on ${somePaths(programs)}`)
-  if (links.length > 0) differences.push(`copies instead of the symlinks ${somePaths(links.map(({ path }) => path))}`)
-  if (emptyFolders.length > 0) differences.push('no empty directories')
-  return `${target} is a read-only dataset, so it has ${differences.join(', and ')}; to avoid that, mount it below ~ or /tmp`
+export function readOnlyWarning(target: string): string {
+  return `${target} is a read-only dataset, so it has an extra file .complete; to avoid that, mount it below ~ or /tmp`
 }

@@ -106,7 +106,7 @@ function addDataset(task: Conversion, { place, target, source: taskSource }: Mou
   if (stats?.isFile() !== true && target.replace(/\/$/, '') === `/data/${name}`) {
     // The program reads the dataset at this exact path, so the sandbox must have fixed paths.
     task.job.isolation = 'paths'
-    task.warnings.push(readOnlyWarning(tree, target))
+    task.warnings.push(readOnlyWarning(target))
     return undefined
   }
   if (/^\/data(\/|$)/.test(target) || (!task.hasImage && /^\/(?!(tmp|work)\/)/.test(target)))

@@ -13,7 +13,6 @@ import { isLocalDataPath, jobAddress, jobInAddress } from '../../../files/data/a
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { DataLibrary } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
-import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket, isSingleOutput } from '../../../files/transfer/job-files.ts'
 import { isWithin, pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
@@ -37,15 +36,9 @@ export interface EarlierJobsOptions {
   isDeletionPending?: (job: JobId) => boolean
 }
 
-/** Returns warnings about files that are missing from datasets that are earlier jobs' results. */
-export async function omittedResultWarnings(data: readonly RequestedData[] = []): Promise<string[]> {
-  const notes: string[] = []
-  for (const { name, path, from, isResult, kept } of data) {
-    if (from === undefined && isResult !== true) continue
-    const found = path === undefined ? (kept?.leftOut ?? []) : await leftOutOfResult(path)
-    notes.push(...found.map((note) => `of the dataset ${name}: ${note}`))
-  }
-  return notes
+/** Warns about what is missing from earlier jobs' results that 0.8.0 has kept on their providers. */
+export function omittedResultWarnings(data: readonly RequestedData[] = []): string[] {
+  return data.flatMap(({ name, kept }) => (kept?.leftOut ?? []).map((note) => `of the dataset ${name}: ${note}`))
 }
 
 export class EarlierJobs {

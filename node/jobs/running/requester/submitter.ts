@@ -108,7 +108,7 @@ export class Submitter {
     const { node, earlier, beforeOffer } = this.#options
     const { ownVolumes, measured, files, library, stopping } = this.#parts
     const submission = await earlier.withResults(await withArrivedResults(node, requested))
-    const missingDataWarnings = await omittedResultWarnings(submission.data)
+    const missingDataWarnings = omittedResultWarnings(submission.data)
     const packed = await packJob(submission, { ...this.#submitOptions(), id }, signal)
     const spec = { ...packed.spec, ...(await ownVolumes.additionsTo(packed.spec)) }
     // Benchmark matching providers. Skipped if the job is restricted to certain providers, since the lookup would
