@@ -93,10 +93,7 @@ function partsOf(request: Workload): ReadonlyArray<{ job: UploadSources; map?: I
   return 'job' in request ? [{ job: request.job, map: request }] : request.steps
 }
 
-async function excludedFileNotes(
-  node: SwarmNode,
-  { data = [], image = '' }: UploadSources
-): Promise<string[]> {
+async function excludedFileNotes(node: SwarmNode, { data = [], image = '' }: UploadSources): Promise<string[]> {
   const notes = data.length === 0 ? [] : await node.data.leftOut(data)
   if (!isAbsolute(image)) return notes
   checkGranted(image)

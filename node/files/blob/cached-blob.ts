@@ -4,7 +4,17 @@
  * verified again only after a reboot.
  */
 import { randomUUID } from 'node:crypto'
-import { chmodSync, closeSync, constants, ftruncateSync, linkSync, openSync, type Stats, statSync, utimesSync } from 'node:fs'
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  ftruncateSync,
+  linkSync,
+  openSync,
+  type Stats,
+  statSync,
+  utimesSync
+} from 'node:fs'
 import { copyFile, type FileHandle, mkdir, open, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'

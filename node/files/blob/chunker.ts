@@ -40,7 +40,12 @@ export interface SourceFile {
  * file system's error.
  * @param name the display name
  */
-export async function buildManifest(files: readonly SourceFile[], name = '', signal?: AbortSignal, entries: readonly ManifestEntry[] = []): Promise<Manifest> {
+export async function buildManifest(
+  files: readonly SourceFile[],
+  name = '',
+  signal?: AbortSignal,
+  entries: readonly ManifestEntry[] = []
+): Promise<Manifest> {
   const sized = await Promise.all(
     files.map(async ({ path, file, part, attributes }) => {
       const { size } = await stat(file)

@@ -146,7 +146,13 @@ export function encodeBlobManifest({ name, chunker, files, entries, hub, store }
   )
   const sizeBytes = rows.reduce((total, row) => total + row.sizeBytes, 0)
   return decodeBlobManifest(
-    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...omitUndefined({ hub, store, entries: entries && [...entries] }) }).finish()
+    wire.BlobManifest.encode({
+      name,
+      sizeBytes,
+      chunker,
+      files: rows,
+      ...omitUndefined({ hub, store, entries: entries && [...entries] })
+    }).finish()
   )
 }
 
@@ -285,7 +291,15 @@ interface DecodedManifest {
   name: string
   sizeBytes: number
   chunker: string
-  files: Array<{ path: string; sizeBytes: number; chunks: ManifestChunk[]; sha256: Uint8Array; etag: string } & Required<Attributes>>
+  files: Array<
+    {
+      path: string
+      sizeBytes: number
+      chunks: ManifestChunk[]
+      sha256: Uint8Array
+      etag: string
+    } & Required<Attributes>
+  >
   entries: Array<Required<ManifestEntry>>
   hub: string
   store: string

@@ -67,7 +67,8 @@ async function findObject(client: S3Client, key: string, signal: AbortSignal): P
     const { status, headers } = await client.send({ method: 'HEAD', key, headers: acceptHeaders, signal })
     const sizeBytes = Number(headers['content-length'])
     if (status !== 200 || sizeBytes === 0) break
-    if (sizeBytes > 0) found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag), ...timeOf(headers['last-modified']) }
+    if (sizeBytes > 0)
+      found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag), ...timeOf(headers['last-modified']) }
     if (found !== undefined && found.etag !== '') break
   }
   return found

@@ -133,15 +133,11 @@ export function createDataNode(
   }
 }
 
-async function exclusionNotes(
-  library: DataLibrary,
-  data: readonly RequestedData[]
-): Promise<string[]> {
+async function exclusionNotes(library: DataLibrary, data: readonly RequestedData[]): Promise<string[]> {
   const notes: string[] = []
   for (const { name, except, path = library.names().find((dataset) => dataset.name === name)?.path } of data)
     if (path !== undefined && isLocalDataPath(path))
-      for (const note of await leftOutOfSet(path, except))
-        notes.push(`of the dataset ${name} (${path}): ${note}`)
+      for (const note of await leftOutOfSet(path, except)) notes.push(`of the dataset ${name} (${path}): ${note}`)
   return notes
 }
 

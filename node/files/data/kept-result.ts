@@ -57,7 +57,10 @@ export async function fetchResult(
         ifSupported(() => chmodSync(to, (mode & 0o755) | 0o400))
         if (mtimeUs !== undefined) ifSupported(() => utimesSync(to, mtimeUs / 1e6, mtimeUs / 1e6))
       }
-      const hasLinks = await symlink('.', join(downloadDir, 'probe')).then(() => true, () => false)
+      const hasLinks = await symlink('.', join(downloadDir, 'probe')).then(
+        () => true,
+        () => false
+      )
       await createTree(folder, resultManifest, { addFile, keepsModes: true, hasLinks, signal })
     } finally {
       await blob.close()

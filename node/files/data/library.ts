@@ -274,7 +274,10 @@ export class DataLibrary {
     return cached && digestBytes(cached.digests)
   }
 
-  async #cached({ file, stamp }: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<HashedFile | undefined> {
+  async #cached(
+    { file, stamp }: Pick<FoundFile, 'file' | 'stamp'>,
+    chunkBytes: number
+  ): Promise<HashedFile | undefined> {
     const bytes = await this.#section.get(`file ${file}`)
     const record = bytes && storedJson<HashedFile>(bytes)
     return record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined

@@ -103,7 +103,9 @@ export async function scanTree(
   const byPath = (a: { path: string }, b: { path: string }): number => (a.path < b.path ? -1 : 1)
   const present = new Set(['.', ...[...files, ...entries].map(({ path }) => path)])
   // A link to something that is left out stays a copy.
-  const kept = entries.filter(({ path, target }) => target === undefined || present.has(join(dirname(path), target, '.')))
+  const kept = entries.filter(
+    ({ path, target }) => target === undefined || present.has(join(dirname(path), target, '.'))
+  )
   return { files: files.sort(byPath), entries: kept.sort(byPath) }
 }
 
@@ -118,11 +120,7 @@ interface WalkContext extends FoundTree {
   skipped: ReadonlySet<string>
 }
 
-async function walk(
-  folder: string,
-  path: string,
-  context: WalkContext
-): Promise<void> {
+async function walk(folder: string, path: string, context: WalkContext): Promise<void> {
   const { above: ancestors, files, refuse: checkPath, filter, skipped, isLinked } = context
   const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw unreadableError(folder, cause)

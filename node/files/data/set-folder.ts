@@ -51,10 +51,11 @@ export class SetFolder {
       for (const file of blob.sealed.files.keys()) if (!blob.hasFile(file)) blockedFiles.add(file)
       await gate.hold([...blockedFiles].map((file) => blob.filePath(file)))
     }
-    if (!hasLinks) await this.#populate(blob, async (file, to) => {
- await blob.linkFile(file, to)
- blob.setAttributes(file, to)
-})
+    if (!hasLinks)
+      await this.#populate(blob, async (file, to) => {
+        await blob.linkFile(file, to)
+        blob.setAttributes(file, to)
+      })
     signal.throwIfAborted()
     await rename(staging, folder)
     this.#release = (file) => {

@@ -22,7 +22,8 @@ for path in runs/*0/model runs/1000/before runs/* runs empty/inner empty tool ma
 done`
 
 const sh = (cwd: string, script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' })
-const listing = (dir: string): string => sh(dir, `find . -mindepth 1 ! -name .complete -printf '%p %M %T@ %l\\n' | sort`)
+const listing = (dir: string): string =>
+  sh(dir, `find . -mindepth 1 ! -name .complete -printf '%p %M %T@ %l\\n' | sort`)
 
 async function treeOf(t: ExecutionContext, script = TREE): Promise<string> {
   const dir = await scratch(t)
@@ -84,11 +85,20 @@ test('the key of a pinned dataset is the digest that its manifest had without ti
 test('no entry of a manifest reaches outside of its directory', async (t) => {
   const manifestOf = (...entries: ManifestEntry[]) =>
     encodeBlobManifest({ name: '', chunker: '', files: [{ path: 'a/up/file', chunks: [] }], entries })
-  const refused = [{ path: '../x' }, { path: 'x', target: '/' }, { path: 'a/x', target: '../..' }, { path: 'a/up/file' }]
+  const refused = [
+    { path: '../x' },
+    { path: 'x', target: '/' },
+    { path: 'a/x', target: '../..' },
+    { path: 'a/up/file' }
+  ]
   for (const entry of [...refused, { path: '.complete', target: 'a' }])
     t.throws(() => checkPaths(manifestOf(entry)), undefined, JSON.stringify(entry))
   const dir = await scratch(t)
-  const chain = manifestOf({ path: 'a/up', target: '..' }, { path: 'a/up/out', target: '../..' }, { path: 'a/up/out/x' })
+  const chain = manifestOf(
+    { path: 'a/up', target: '..' },
+    { path: 'a/up/out', target: '../..' },
+    { path: 'a/up/out/x' }
+  )
   await createTree(join(dir, 'in/set'), chain, { addFile: () => t.fail(), signal: new AbortController().signal })
   t.is(sh(dir, 'find . -mindepth 3 | sort'), './in/set/a\n./in/set/a/up\n')
 })

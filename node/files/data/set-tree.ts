@@ -20,7 +20,9 @@ export async function createTree(root: string, { files, entries = [] }: Manifest
   const { addFile, keepsModes = false, hasLinks = true, signal } = options
   const linkPaths = new Set(entries.flatMap(({ path, target }) => (target === undefined || !hasLinks ? [] : path)))
   const isLinked = (path: string): boolean => path !== '' && (linkPaths.has(path) || isLinked(parentOf(path)))
-  const placed = entries.filter(({ path, target }) => (target === undefined ? !isLinked(path) : hasLinks && !isLinked(parentOf(path))))
+  const placed = entries.filter(({ path, target }) =>
+    target === undefined ? !isLinked(path) : hasLinks && !isLinked(parentOf(path))
+  )
   const makeFolder = folderMaker(root)
   const pace = pacer()
   const pause = async (): Promise<void> => {

@@ -1,6 +1,6 @@
 /** Reads the files of one member from a job's backup. `_swarm_saving/index.py` describes the format. */
 import { constants, createReadStream } from 'node:fs'
-import { copyFile, readFile, writeFile } from 'node:fs/promises'
+import { chmod, copyFile, readFile, utimes, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
@@ -17,6 +17,9 @@ const Count = z.int().min(0)
 const SavedFile = z.object({
   by: z.array(Count).default([]),
   crc: Count.optional(),
+  /** In nanoseconds. */
+  mtime: z.number().optional(),
+  mode: Count.optional(),
   key: z.string().optional(),
   parts: z.array(z.tuple([z.string(), Count, Count])).optional()
 })
@@ -106,11 +109,14 @@ export async function writeSavedFiles(
   files: Map<string, SavedFile>,
   folder: string
 ): Promise<void> {
-  for (const [path, { key, parts }] of files) {
+  for (const [path, { key, parts, mtime, mode }] of files) {
     const target = `${folder}/${path}`
     await makeFolder(dirname(target))
     if (key === undefined) await joinParts(objects, parts, target)
     else await copyFile(await objects.fetch(key), target, constants.COPYFILE_FICLONE)
+    // Not every file system has modes, or takes a time.
+    if (mode !== undefined) await chmod(target, (mode & 0o755) | 0o600).catch(() => {})
+    if (mtime !== undefined) await utimes(target, mtime / 1e9, mtime / 1e9).catch(() => {})
   }
 }
 

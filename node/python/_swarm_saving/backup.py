@@ -16,7 +16,7 @@ from _swarm_saving.history import File
 from _swarm_saving.index import FIRST_ADDED, Entry, MemberList, version_of
 from _swarm_saving.member import Member
 from _swarm_saving.merge import any_beside, inheritance
-from _swarm_saving.places import Mark, Places, Scan
+from _swarm_saving.places import Folder, Mark, Places, Scan
 from _swarm_saving.restore import describe, remove, restore
 from _swarm_saving.room import Room, whole_of
 from _swarm_saving.snapshot import Snapshot
@@ -65,7 +65,8 @@ class Backup:
         wanted = {path: entry for path, entry in inherited.files.items() if places.is_here(path)}
         for path in filter(places.is_here, inherited.deleted):
             remove(places.place_of(path))
-        marks, problems = restore(wanted, places.place_of)
+        folders = {path: Folder(*folder) for path, folder in inherited.folders.items() if places.is_here(path)}
+        marks, problems = restore(wanted, folders, places.place_of)
         # The lead of a running attempt deletes objects as it goes.
         if self._member.number < FIRST_ADDED:
             for problem in problems:
@@ -132,7 +133,7 @@ class Backup:
     def _version_of(self, path: str) -> str:
         return version_of(path, self._inherited.files[path])
 
-    def store(self, snapshot: Snapshot, deleted: list[str], written: dict[str, File]) -> MemberList:
+    def store(self, snapshot: Snapshot, scan: Scan, written: dict[str, File]) -> MemberList:
         """Uploads the files. They count once the list is committed."""
         member, inherited, marks = self._member, self._inherited, dict(snapshot.marks)
         replaced = []
@@ -154,7 +155,7 @@ class Backup:
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
-        listed = MemberList(member.is_lead, files, bool(member.peer), deleted, replaced, left_out)
+        listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders=scan.folders or {})
         self._needed |= listed.keys()
         # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.
         self._is_settled = True

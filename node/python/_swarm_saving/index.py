@@ -42,6 +42,8 @@ class MemberList:
     left_out: dict[str, bool] = field(default_factory=dict)
     # In the lead's list: the `member`, `peer` and `key` of each other one, and `lost` if that is from an earlier moment.
     others: list[dict[str, Any]] = field(default_factory=list)
+    # The time and mode of each directory, and whether it is empty.
+    folders: dict[str, tuple[int, int, bool]] = field(default_factory=dict)
 
     def keys(self) -> set[str]:
         return {key for entry in self.files.values() for key, _, _ in parts_of(entry)} | {
@@ -71,6 +73,7 @@ def encode(listed: MemberList) -> bytes:
         "deleted": listed.deleted,
         "replaced": listed.replaced,
         "leftOut": listed.left_out,
+        "folders": listed.folders,
     }
     whole = {"format": FORMAT, "lead": listed.is_lead, "files": listed.files, **fields, "others": listed.others}
     return json.dumps(whole, separators=(",", ":")).encode()
@@ -85,8 +88,9 @@ def _read(key: str) -> MemberList:
         left_out[_NOTICE] = True
     if "format" not in found:
         return MemberList(found["lead"], files, left_out=left_out)
+    folders = found.get("folders", {})
     return MemberList(
-        found["lead"], files, found["joint"], found["deleted"], found["replaced"], left_out, found["others"]
+        found["lead"], files, found["joint"], found["deleted"], found["replaced"], left_out, found["others"], folders
     )
 
 

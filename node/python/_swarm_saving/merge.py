@@ -16,7 +16,7 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
     # The lead deletes the lists of earlier attempts before a later worker joins.
     if member.number >= FIRST_ADDED and (lead := index.read_leads_list(member.attempt)):
         earlier = {path: entry for path, entry in lead.files.items() if entry["by"][0] < member.attempt}
-        return MemberList(False, earlier, deleted=lead.deleted, left_out=lead.left_out), 0
+        return MemberList(False, earlier, deleted=lead.deleted, left_out=lead.left_out, folders=lead.folders), 0
     attempt, lists = index.read_lists(1, member.attempt - 1)
     versions = _versions(attempt, lists)
     files = {name: entry for path, held in versions.items() for name, entry in _share_of(member, path, held).items()}
@@ -28,7 +28,9 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
             if is_changing or not versions.get(path, {}).keys() - {lost}:
                 left_out[any_beside(path)] = True
     deleted = sorted({path for each in lists.values() for path in each.deleted})
-    return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out), len(lists)
+    # Of several members' times, the newest comes last.
+    folders = dict(sorted(item for each in lists.values() for item in each.folders.items()))
+    return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out, folders=folders), len(lists)
 
 
 def any_beside(path: str) -> str:

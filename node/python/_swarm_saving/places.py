@@ -11,6 +11,7 @@ from typing import NamedTuple
 from _swarm_files import changes, image, outside, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases
 from _swarm_root import ROOT
+from _swarm_saving.groups import family_of
 
 
 class Mark(NamedTuple):
@@ -26,11 +27,19 @@ def mark_of(info: os.stat_result) -> Mark:
     return Mark(info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns)
 
 
+class Folder(NamedTuple):
+    mtime_ns: int
+    mode: int
+    is_empty: bool
+
+
 class Scan(NamedTuple):
     # The files and links that were written.
     marks: dict[str, Mark]
     # The uploads that are gone. A directory stands for everything in it.
     deleted: list[str]
+    # The parents of those files, and the empty directories that were made.
+    folders: dict[str, Folder] | None = None
 
 
 class Places:
@@ -92,7 +101,21 @@ class Places:
     def scan(self) -> Scan:
         """Raises FileNotFoundError if the program deletes an uploaded directory meanwhile."""
         deleted = changes.deleted(self._work, self._sent) if os.path.isdir(self._sent) else []
-        return Scan({path: mark_of(info) for path, info in self._written()}, list(map(self._in_work, deleted)))
+        made: list[str] = []
+        marks = {path: mark_of(info) for path, info in self._written(made)}
+        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, made))
+
+    def _folders(self, marks: dict[str, Mark], made: list[str]) -> dict[str, Folder]:
+        # A program would take an empty checkpoint for its newest one.
+        empty = {path for path in made if not family_of(path) and _is_empty(self.place_of(path))}
+        folders: dict[str, Folder] = {}
+        for path in {*empty, *(path.rpartition("/")[0] for path in marks)}:
+            with contextlib.suppress(OSError):
+                while "/" in path and path not in folders:
+                    info = os.lstat(self.place_of(path))
+                    folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode), path in empty)
+                    path = path.rpartition("/")[0]
+        return dict(sorted(folders.items()))
 
     def marks_of(self, paths: set[str]) -> dict[str, Mark]:
         """The current marks of those files that still exist."""
@@ -106,12 +129,18 @@ class Places:
         prefix = self._subdir and f"{self._subdir}/"
         return f"work/{name[len(prefix) :]}" if name.startswith(prefix) else f"repository/{name}"
 
-    def _written(self) -> Iterator[tuple[str, os.stat_result]]:
-        for name, info in changes.changed(self._work, self._sent, self._layer):
+    def _written(self, made: list[str]) -> Iterator[tuple[str, os.stat_result]]:
+        """Adds to `made` what may be a new directory."""
+        for name, info in changes.changed(
+            self._work, self._sent, self._layer, onskip=lambda name, _: made.append(self._in_work(name))
+        ):
             yield self._in_work(name), info
         for area in self._areas.keys() - {"work", "repository"}:
             for name, info in self._written_in(area):
-                yield f"{area}/{name}", info
+                if stat.S_ISDIR(info.st_mode):
+                    made.append(f"{area}/{name}")
+                else:
+                    yield f"{area}/{name}", info
 
     def _written_in(self, area: str) -> Iterator[tuple[str, os.stat_result]]:
         if self._outside and area in self._outside.folders:
@@ -127,8 +156,16 @@ def _all_below(root: str) -> Iterator[tuple[str, os.stat_result]]:
             with contextlib.suppress(FileNotFoundError):
                 info = os.lstat(place)
                 # Reading a pipe would block all further saving.
-                if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
+                if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode) or stat.S_ISDIR(info.st_mode):
                     yield place[len(root) + 1 :], info
+
+
+def _is_empty(place: str) -> bool:
+    try:
+        with os.scandir(place) as entries:
+            return next(entries, None) is None
+    except OSError:
+        return False
 
 
 def shown(path: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import heapq
 import os
 import shutil
 import time
@@ -13,14 +14,19 @@ from typing import Callable
 from _swarm_root import placed
 from _swarm_saving.groups import group_of, is_log
 from _swarm_saving.index import Entry, parts_of
-from _swarm_saving.places import Mark, mark_of, shown
+from _swarm_saving.places import Folder, Mark, mark_of, shown
 from _swarm_saving.room import whole_of
 from _swarm_saving.snapshot import SMALL_BYTES
 from _swarm_saving.uploads import PACK
 from swarm import storage
 
+# So many steps in time can be told apart by the restored files' ctimes. Each takes a tick of the kernel's clock.
+_MAX_STEPS, _TICK_S = 100, 0.01
 
-def restore(files: dict[str, Entry], place_of: Callable[[str], str]) -> tuple[dict[str, Mark], list[str]]:
+
+def restore(
+    files: dict[str, Entry], folders: dict[str, Folder], place_of: Callable[[str], str]
+) -> tuple[dict[str, Mark], list[str]]:
     """Fetches the files. Returns the marks of those that are here now, and a sentence for each of the others."""
     marks, problems, broken = {}, [], set()
     get_pack = functools.lru_cache(1)(storage.get)
@@ -39,7 +45,28 @@ def restore(files: dict[str, Entry], place_of: Callable[[str], str]) -> tuple[di
                 if marks.pop(path, None):
                     os.remove(place_of(path))
                 os.removedirs(os.path.dirname(place_of(path)))
-    return marks, problems
+    times = {path: files[path]["mtime"] for path in marks}
+    for path, folder in folders.items():
+        with contextlib.suppress(OSError):
+            if folder.is_empty:
+                os.makedirs(place_of(path), exist_ok=True)
+            if os.path.isdir(place_of(path)) and not os.path.islink(place_of(path)):
+                os.chmod(place_of(path), folder.mode | 0o700)
+                times[path] = folder.mtime_ns
+    _set_times(sorted((mtime, place_of(path)) for path, mtime in times.items()))
+    return {path: mark_of(os.lstat(place_of(path))) for path in marks}, problems
+
+
+def _set_times(times: list[tuple[int, str]]) -> None:
+    """Goes from the oldest to the newest, since a program may also look for its newest checkpoint by ctime."""
+    gaps = [(later - earlier, at) for at, ((earlier, _), (later, _)) in enumerate(zip(times, times[1:]), 1)]
+    steps = {at for gap, at in heapq.nlargest(_MAX_STEPS, gaps) if gap > 0}
+    for at, (mtime, place) in enumerate(times):
+        if at in steps:
+            time.sleep(_TICK_S)
+        # The directory of a mount is not the job's.
+        with contextlib.suppress(OSError):
+            os.utime(place, ns=(mtime, mtime), follow_symlinks=False)
 
 
 def remove(place: str) -> None:
@@ -63,7 +90,6 @@ def _place(entry: Entry, target: str, get_pack: Callable[[str], bytes]) -> None:
                 with open(partial, "wb") as file:
                     file.writelines(_blocks(entry, get_pack))
             os.chmod(partial, entry["mode"])
-            os.utime(partial, ns=(entry["mtime"], entry["mtime"]))
         os.replace(partial, target)
     finally:
         remove(partial)

@@ -249,7 +249,7 @@ class Saver:
         began_s = time.thread_time()
         try:
             snapshot.copy_restless()
-            return self.backup.store(snapshot, scan.deleted, self._history.files)
+            return self.backup.store(snapshot, scan, self._history.files)
         finally:
             self._upload_cpu_s = time.thread_time() - began_s
 

@@ -33,6 +33,23 @@ print(two.backup.uploads.sent_bytes, storage.ls("index", deep=True)[-1]["name"])
   t.deepEqual(lines.slice(1), ['twenty 1000.0', '0o755', 'mine', '0 index/2/0'])
 })
 
+test('restored directories have their times and their order, and only an empty checkpoint stays away', async (t) => {
+  const program = `
+one = Member("one")
+os.chdir(one.places["work"])
+for at, step in enumerate((700, 800, 900, 1000)):
+    one.write(f"out/step_{step}/model.bin", mtime=1000 + at)
+    os.utime(f"out/step_{step}", (1000 + at, 1000.5 + at))
+for folder in "plots/loss", "out/step_1100", "../output/samples": os.makedirs(folder, 0o750)
+one.rest()
+two = Member("two", attempt=2)
+os.chdir(two.places["work"] + "/out")
+print(*(os.path.getmtime(name) for name in sorted(os.listdir(), key=os.path.getctime)))
+print(oct(os.stat("../plots/loss").st_mode & 0o777), os.listdir(two.places["output"]))
+`
+  t.deepEqual(await run(t, program), ['1000.5 1001.5 1002.5 1003.5', "0o750 ['samples']"])
+})
+
 test('a pipe does not block saving, and a restored file does not displace one with a suffix', async (t) => {
   const program = `
 one = Member("one")
