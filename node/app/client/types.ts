@@ -327,6 +327,7 @@ export interface ProgramJob {
           | undefined
         hasHistory?: boolean | undefined
         stateFile?: string | undefined
+        historyFile?: string | undefined
         problem?: string | undefined
       }
     | undefined

@@ -106,6 +106,7 @@ export async function runDaemon(
       onFault,
       explain: async (view, self) => (await import('../job-text/summary.ts')).explain(view, self),
       modelHub: config.modelHub,
+      strict: config.strict,
       python: config.python,
       needsToken: config.sandbox !== 'full' && !isConfined(),
       webOrigins: config.webOrigins,

@@ -26,6 +26,8 @@ export interface ApiContext {
   /** Explains why a job has not succeeded and how to fix it, as lines of text. `self` is this requester's peer ID. */
   explain: (view: JobView, self: string) => Promise<string[]>
   modelHub?: Config['modelHub']
+  /** The setting. Default: true */
+  strict?: boolean | undefined
   /** Rejects requests about workloads until the owner confirms a restore from a backup. */
   hold?: Pick<WorkloadHold, 'check'>
   /** The damaged workloads that have been found so far. */

@@ -37,6 +37,7 @@ export interface ServeOptions {
   onFault: (error: unknown) => void
   explain: ApiContext['explain']
   modelHub?: ApiContext['modelHub']
+  strict?: ApiContext['strict']
   /** The Python that runs the search algorithms of studies. Default: the first suitable one */
   python?: string | undefined
   /** Shown by `swarm config`. */

@@ -11,10 +11,9 @@ import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
-import { describeJob } from '../submit/describe.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
 import type { Submission } from '../submit/job/submission.ts'
-import { jobRequest } from '../submit/requests.ts'
+import { describeChecked, jobRequest } from '../submit/requests.ts'
 import { FieldShape, refuseLocalAccess } from './fields.ts'
 import { agentFolder } from './folder.ts'
 import { jobText } from './job-text.ts'
@@ -90,7 +89,7 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
   const fields = toJobFields({ ...input, only: await agentOnly(session, input.only) })
   refuseLocalAccess(fields, folder)
   const request = jobRequest({ job: fields, folder }, invocation.env)
-  const { body, notes, warnings: differences } = await describeJob({ ...request, label: labelOf })
+  const { body, notes, warnings: differences } = await describeChecked({ ...request, label: labelOf }, place.config)
   // The recipe is the stored flags from which `swarm job again` resubmits a job. Drop it: it has no price limit, so the
   // job would be rerun at any price.
   const { recipe: _, ...baseSubmission } = body

@@ -122,8 +122,10 @@ export class Upload {
     const ignoreFiles = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
     for (const { path, target } of selection.entries)
       if (target !== undefined) this.#linkTargets.set(join(dir, path), target)
-    if (repository?.stateFile !== undefined)
-      repository.stateFile = join(await this.#snapshot([], [repository.stateFile]), repository.stateFile)
+    for (const key of ['stateFile', 'historyFile'] as const) {
+      const file = repository?.[key]
+      if (repository !== undefined && file !== undefined) repository[key] = join(await this.#snapshot([], [file]), file)
+    }
     return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), workingDir)
   }
 

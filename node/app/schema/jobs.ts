@@ -170,6 +170,7 @@ const SubmitFields = z.strictObject({
         .optional(),
       hasHistory: z.boolean().optional(),
       stateFile: z.string().startsWith('/').optional(),
+      historyFile: z.string().startsWith('/').optional(),
       problem: z.string().optional()
     })
     .optional()

@@ -38,7 +38,16 @@ const STATUS = [
   'git rev-parse --short HEAD'
 ]
 const DIFFS = ['git diff', 'git diff HEAD', 'git diff --cached']
-const HISTORY = [...DIFFS, 'git show -s', 'git log -1 --format=%P', 'git describe --tags --always --dirty']
+const HISTORY = [
+  ...DIFFS,
+  'git show -s',
+  'git log -1 --format=%P',
+  'git describe --tags --always --dirty',
+  'git describe',
+  'git rev-list --count HEAD',
+  'git log --all --format=%H%d%s --decorate-refs-exclude=refs/remotes',
+  'git rev-parse --is-shallow-repository'
+]
 
 const STATES: Record<string, string> = {
   clean: `${START}; ln -s src link; touch empty; chmod +x src/train.py; save`,
@@ -50,6 +59,7 @@ const STATES: Record<string, string> = {
   'no commit': `git init -q; ${FILES}; git add src`,
   sha256: `git init -q --object-format=sha256; ${FILES}; save; git tag v1; echo 1 > a; save; ${EDIT}`,
   tagged: `${START}; echo 1 > a; save; git tag -am release v1`,
+  'several tags': `${START}; git tag -am release v1; for n in 1 2 3; do echo $n > a; save; git tag try$n; done`,
   'last commit renames': `${START}; git mv src/train.py train.py; echo 31 >> train.py; save`,
   'merged branch from before the tag': `${START}; git branch side; for n in 1 2 3; do echo $n > a; save; done
     git tag -am release v1; echo 4 > a; save; git checkout -q side; echo 1 > b; save; git checkout -q -; git merge -q side`,
@@ -217,13 +227,20 @@ test.serial('git status works in a partial clone that lacks the history', async 
     git clone -q --filter=tree:0 "file://$PWD" ../p; rm ../p/params.yaml`
   )
   const { work, warnings } = await upload(t, dir, true)
-  t.regex(warnings, /^the job gets no git history/)
+  t.regex(warnings, /cannot read old content offline/)
   t.deepEqual(answers(work, STATUS), answers(dir, STATUS))
 })
 
-test.serial('a warning names the annotated tag that git describe would use', async (t) => {
-  const dir = repositoryIn(t, `${START}; git tag -am release v1; echo 1 > a; save; git tag experiment`)
-  t.regex((await upload(t, dir, true)).warnings, /the tag experiment but not v1/)
+test.serial('the history has no old files, and stays here if a message has a secret', async (t) => {
+  const dir = repositoryIn(
+    t,
+    `${START}; echo hidden1 > a; save; git tag file HEAD:a; git tag -am note noted HEAD:a; rm a; save; ${EDIT}; save`
+  )
+  t.notRegex(allObjects((await upload(t, dir, true)).work), /hidden1/)
+  shell(dir, `echo 1 > b; save 'hidden2 AKIA${'Q7'.repeat(8)}'; echo 2 > b; save`)
+  const { work, warnings } = await upload(t, dir, true)
+  t.notRegex(allObjects(work), /hidden\d/)
+  t.regex(warnings, /no git history: the message of \w+ may contain a secret/)
 })
 
 test.serial('if its objects do not fit into the archive, the job gets the commit', async (t) => {

@@ -4,6 +4,7 @@
  */
 import { homedir } from 'node:os'
 import { basename, join } from 'node:path'
+import type { Config } from '../../core/config/index.ts'
 import { isUrl } from '../../files/buckets/address.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
@@ -17,8 +18,13 @@ import { homeResults, outputFolder } from './job/result-folder.ts'
 import { isHomeOrAbove } from './job/source.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
+import { checkNamedFiles } from './shell/find.ts'
+import type { Amend, MapInputs } from './shell/missing.ts'
 import { type StudyBody, studyBody } from './study/study-file.ts'
 import { withoutReplacedRange } from './job/needs.ts'
+
+type Settings = Pick<Config, 'strict'>
+const DEFAULTS: Settings = { strict: true }
 
 /** The body of `POST /v1/run/job`. */
 export interface RunRequest {
@@ -54,12 +60,23 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   return { ...origin, fields: flags, command, directory: folder, env, imports }
 }
 
+/** The module of a function also has code that runs only here, so what it names says nothing about the job. */
+function amended(request: JobRequest, amend: Amend, map?: MapInputs): JobRequest {
+  return request.imports === undefined ? { ...request, fields: amend({ ...request, map }) } : request
+}
+
+/** Like `describeJob`, and refuses a job that would lack a file that it names. @throws UsageError */
+export async function describeChecked(request: JobRequest, config: Settings): Promise<Described<Submission>> {
+  return await checkNamedFiles(request.env, config, async (amend) => await describeJob(amended(request, amend)))
+}
+
 export async function requestedJob(
   request: RunRequest,
-  env: NodeJS.ProcessEnv
+  env: NodeJS.ProcessEnv,
+  config = DEFAULTS
 ): Promise<PreparedSubmission<Submission>> {
   const { folder, alsoFrom = [], callerPython } = request
-  const described = await describeJob(jobRequest(request, env))
+  const described = await describeChecked(jobRequest(request, env), config)
   const body = preferringPython(described.body, callerPython)
   const dir = workingDirOf(body)
   const onRefused = await excludeFromUploads(body.output, dir === '' ? [] : dir, folder)
@@ -69,10 +86,17 @@ export async function requestedJob(
 
 export async function requestedMap(
   { job, folder, imports, callerPython, ...mapOptions }: RunRequest & { inputs: string[] },
-  env: NodeJS.ProcessEnv
+  env: NodeJS.ProcessEnv,
+  config = DEFAULTS
 ) {
   if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
-  const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), mapOptions)
+  const request = jobRequest({ job, folder, imports }, env)
+  const map = { inputs: mapOptions.inputs, from: folder }
+  const { body, ...described } = await checkNamedFiles(
+    env,
+    config,
+    async (amend) => await describeMap(amended(request, amend, map), mapOptions)
+  )
   const dir = body.dir || (isHomeOrAbove(folder, env) ? '' : folder)
   const onRefused = await excludeFromUploads(body.output, dir === '' ? [] : dir, folder)
   return { ...described, onRefused, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
@@ -80,14 +104,17 @@ export async function requestedMap(
 
 export async function requestedStudy(
   { folder, ...value }: StudyFileContent & { folder: string },
-  env: NodeJS.ProcessEnv
+  env: NodeJS.ProcessEnv,
+  config = DEFAULTS
 ): Promise<PreparedSubmission<StudyBody>> {
   const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
-  // Pass only HF_ENDPOINT, so that variables without a value cannot read the node's environment.
-  const parsed = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
-  if (value.output === undefined) parsed.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
-  const described = await describeWorkload(parsed, env)
-  return { ...described, onRefused: await excludeFromUploads(parsed.output, parsed.dir, folder) }
+  const described = await checkNamedFiles(env, config, async (amend) => {
+    // Pass only HF_ENDPOINT, so that variables without a value cannot read the node's environment.
+    const parsed = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] }, amend)
+    if (value.output === undefined) parsed.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
+    return await describeWorkload(parsed, env)
+  })
+  return { ...described, onRefused: await excludeFromUploads(described.body.output, described.body.dir, folder) }
 }
 
 /**

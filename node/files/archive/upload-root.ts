@@ -13,6 +13,8 @@ export interface Repository {
   hasHistory?: boolean | undefined
   /** The file with the `GitState`. Without one, the job gets only the commit. */
   stateFile?: string | undefined
+  /** The file with the `GitHistory`. Without one, the job's repository is a clone of depth 1. */
+  historyFile?: string | undefined
   /** Why the client could not read that state. */
   problem?: string | undefined
 }

@@ -228,7 +228,7 @@ export const PROGRAM_FIELDS = {
   }),
   gitHistory: field(
     booleanFlag,
-    'with --repository: also send the old content of changed files, the commits back to the nearest tag, and your git name and email',
+    'with --repository: also send all commits, branches and tags, the old content of changed files, and your git name and email',
     { topic: 'environment', isFlagOnly: true }
   ),
   include: field(kinds.includedPaths, 'file, directory or pattern to upload although git ignores it', {

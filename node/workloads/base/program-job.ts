@@ -42,7 +42,10 @@ export function withoutPacking(job: ProgramJob): ProgramJob {
   const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined, timeZone: undefined }
   if (job.repository === undefined) return compared
   // The name of the git state changes with the times of the files.
-  return { ...compared, repository: { ...job.repository, stateFile: undefined, problem: undefined } }
+  return {
+    ...compared,
+    repository: { ...job.repository, stateFile: undefined, historyFile: undefined, problem: undefined }
+  }
 }
 
 /**

@@ -7,7 +7,7 @@ import { UsageError } from '../../command/errors.ts'
 import { findNode } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { type Answer, audienceText, changeAnswers, readAnswers, subjectText } from '../../submit/shell/consent.ts'
+import { ALL, type Answer, audienceText, changeAnswers, readAnswers, subjectText } from '../../submit/shell/consent.ts'
 import { printJson } from '../../terminal/output.ts'
 
 export async function showConsent({ flags, env, output }: Invocation<object>): Promise<void> {
@@ -15,7 +15,7 @@ export async function showConsent({ flags, env, output }: Invocation<object>): P
   if (output.json) return printJson(output, { answers })
   if (answers.length === 0) return output.err.line('no answers are remembered')
   for (const [project, all] of Map.groupBy(answers, (answer) => answer.project)) {
-    output.out.line(plain(project))
+    output.out.line(project === ALL ? 'all projects' : plain(project))
     for (const [heading, group] of Map.groupBy(all, headingOf))
       output.out.line(`  ${plain(`${heading}: ${group.map(subjectText).join(', ')}`)}`)
   }
@@ -31,7 +31,10 @@ export async function forgetConsent({ flags, args, env, output }: Invocation<{ a
   const forgotten = readAnswers(dataDir).filter(isMeant)
   if (forgotten.length > 0) await changeAnswers(dataDir, (answers) => answers.filter((answer) => !isMeant(answer)))
   else if (flags.all !== true)
-    throw new UsageError(`no answers are remembered for ${plain(path)}`, '`swarm consent` lists the projects')
+    throw new UsageError(
+      `no answers are remembered for ${plain(path)}`,
+      '`swarm consent` lists the projects; `swarm consent forget --all` also forgets the answers for all projects'
+    )
   if (output.json) return printJson(output, { forgotten })
   output.err.line(`forgot ${count(forgotten.length, 'answer')}; submitted jobs and their re-runs keep their flags`)
 }

@@ -86,7 +86,7 @@ withSshd(
     })
     execFileSync('sh', ['-c', 'git init -q && git add -f tracked.bin'], { cwd: workDir })
     const text = `$(id) 'a' "b";`
-    await run(3, 'run', ...SMALL, '-e', 'TOKEN', '--data', 'set=set', '--', 'sh', 'job.sh', text)
+    await run(3, 'run', ...SMALL, '--no-strict', '-e', 'TOKEN', '--data', 'set=set', '--', 'sh', 'job.sh', text)
     t.deepEqual(read('swarm-results/*/lab/seen'), [`tracked\nrows\nof the laptop ${text}\n`])
     write(workDir, { 'set/rows': 'more rows\n' })
     const again = await run(0, 'job', 'again', 'job', '--dry-run')

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { ANYONE } from '../../../core/text/only.ts'
 import { isLocal } from '../../../jobs/fields/kinds.ts'
+import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { capitalised, plain } from '../../format/text.ts'
@@ -9,6 +10,7 @@ import type { ApiClient } from '../../http/client.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import {
+  ALL,
   type Answer,
   audienceText,
   changeAnswers,
@@ -20,12 +22,20 @@ import {
   subjectText
 } from '../../submit/shell/consent.ts'
 import type { Finding } from '../../submit/shell/find.ts'
-import { isGitHistory, type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
+import {
+  GIT_HISTORY,
+  isGitHistory,
+  isOutside,
+  type Missing,
+  type ShellProject,
+  withMissing
+} from '../../submit/shell/missing.ts'
+import { isNamed, namedError, namedText } from '../../submit/shell/named.ts'
 import { summaryLines } from '../../submit/shell/summary.ts'
 import { withheldVariables } from '../../submit/shell/variables.ts'
 import { type Output, type Sink, warn } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
-import { askToSend } from '../../terminal/shell-question.ts'
+import { askToRunWithout, askToSend } from '../../terminal/shell-question.ts'
 import type { NodeLocation } from '../connect.ts'
 import { type Recipients, recipientsOf } from './recipients.ts'
 
@@ -73,25 +83,35 @@ export async function decide(
     const what = output.err.isTerminal ? summaryLines(remembered) : labelsOf(remembered)
     output.err.line(`also sending to ${whoOf(remembered, output.err)}: ${what.join(', ')}; see \`swarm consent\``)
   }
-  const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
-  if (open.some((item) => item.isOptional !== true) && isAsking) {
-    const newAnswers = await ask(terminal.err, open)
+  const remember = async (newAnswers: Answer[]): Promise<void> => {
     answers.push(...newAnswers)
     if (newAnswers.length > 0)
       await changeAnswers(node.dataDir, (stored) => [...stored, ...newAnswers]).catch((error: unknown) =>
         warn(terminal.err, `your answer holds only for this run: ${plain((error as Error).message)}`)
       )
   }
+  const isStrict = (index: number): boolean => resolveStrict(findings[index]?.project.fields ?? {}, node.config)
+  const open = jobs.map((items) => openOf(items, answers))
+  const outside = open.flatMap((items, index) => (isStrict(index) ? items.filter(isOutside) : []))
+  if (isAsking && outside.length > 0) {
+    if (!(await askToRunWithout(terminal.err, labelsOf(outside)))) throw namedError(outside)
+    await remember(outside.map((item) => ({ ...subjectOf(item), isAllowed: false })))
+  }
+  const offers = open.flat().filter((item) => !isOutside(item))
+  if (isAsking && offers.length > 0) await remember(await ask(terminal.err, offers))
   const chosen = jobs.map((items) => allowedOf(items, answers))
-  const unsent = jobs.map((items, index) =>
-    items.filter((item) => item.isOptional !== true && chosen[index]?.includes(item) !== true)
-  )
-  const refused = unsent.flat().filter((item) => item.isInherited)
+  const unanswered = jobs.map((items) => openOf(items, answers))
+  const refused = jobs.flat().filter((item) => item.isInherited && isAllowed(answers, item) !== true)
   if (refused.length > 0)
     throw new UsageError(
       `this re-run would send ${labelsOf(refused).join(', ')} to ${whoOf(refused, output.err)}, which you have not allowed`,
       'restrict it with --only, or pass the flags that send them again'
     )
+  const named = unanswered.map((items) => items.filter(isNamed))
+  const stopping = named.flatMap((items, index) => (isStrict(index) && flags.dryRun !== true ? items : []))
+  if (stopping.length > 0) throw namedError(stopping)
+  if (named.flat().length > 0) warn(terminal.err, namedText(named.flat()))
+  const unsent = unanswered.map((items) => items.filter((item) => !isOutside(item)))
   for (const line of new Set(unsent.filter((items) => items.length > 0).map(unsentText))) output.err.line(line)
   return chosen.map((missing, index) => {
     const only = missing[0]?.only
@@ -104,7 +124,7 @@ export async function decide(
 
 /** Whether the user has ever agreed to send an environment with one of these projects. */
 export function hasAgreedToPackages({ node }: Destination, findings: ReadonlyArray<Finding | undefined>): boolean {
-  const roots = findings.map((finding) => finding?.project.root)
+  const roots = [ALL, ...findings.map((finding) => finding?.project.root)]
   return readAnswers(node.dataDir).some(
     (answer) => answer.kind === 'environment' && answer.isAllowed && roots.includes(answer.project)
   )
@@ -117,14 +137,17 @@ async function itemsOf(
   env: NodeJS.ProcessEnv,
   err: Sink
 ): Promise<Item[]> {
-  const allowed = answers.filter((answer) => answer.project === project.root && answer.isAllowed)
+  const own = answers.filter((answer) => [project.root, ALL].includes(answer.project))
+  const allowed = own.filter((answer) => answer.isAllowed)
   const variables = new Set(allowed.flatMap(({ kind, name }) => (kind === 'variable' ? name : [])))
   for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
   const earlier = destination.inherited ?? {}
-  const inherited = allowed.filter((answer) => earlier.only !== ANYONE && isSentBy(earlier, answer, project))
+  const inherited = allowed
+    .filter((answer) => earlier.only !== ANYONE && isSentBy(earlier, answer, project))
+    .map((answer) => ({ ...answer, project: project.root, ...(isGitHistory(answer) && { name: GIT_HISTORY }) }))
   if (missing.length === 0 && inherited.length === 0) return []
-  // Nothing can be sent, and a request that serves only the hint could fail the run.
-  if (!destination.isAsking && allowed.length === 0)
+  // No answer can hold, and a request that serves only the hint could fail the run.
+  if (!destination.isAsking && own.length === 0)
     return missing.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
   const rule = project.fields.only ?? destination.only
   const hasProjectKey = destination.node.config.projectKey !== undefined
@@ -144,6 +167,7 @@ function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: Shell
   if (kind === 'environment') return isLocal(fields.requirements ?? [])
   if (isGitHistory({ kind, name })) return fields.gitHistory === true
   if (kind === 'repository') return fields.repository === true
+  if (name === ALL) return [(kind === 'variable' ? fields.shellEnv : fields.include) ?? []].flat().length > 0
   if (kind === 'variable') return [fields.shellEnv].flat().includes(name)
   return [fields.include ?? []].flat().some((path) => resolve(dir, path) === resolve(root, name.replace(/ -> .*/, '')))
 }
@@ -158,6 +182,25 @@ function allowedOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
   )
 }
 
+/** The items that are neither allowed nor declined. A no to the repository is one to all that needs it. */
+function openOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
+  const isDeclined = items.some(
+    (item) => item.kind === 'repository' && !isGitHistory(item) && isAllowed(answers, item) === false
+  )
+  // Silence does not decline what the program names.
+  const spoken = answers.filter(({ expiresAt }) => expiresAt === undefined)
+  return items.filter(
+    (item) =>
+      isAllowed(isNamed(item) ? spoken : answers, item) === undefined &&
+      !(isDeclined && item.kind !== 'repository' && item.fields.repository === true) &&
+      !(isDeclined && isGitHistory(item))
+  )
+}
+
+function subjectOf({ project, audience, kind, name }: Item): Subject {
+  return { project, audience, kind, name }
+}
+
 /** Empty if the question is skipped. */
 async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
   // "Your lab" says it all, but a list of peer IDs does not.
@@ -168,18 +211,19 @@ async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
     who: whoOf(items, err),
     labels: labelsOf(items),
     summary: summaryLines(items),
-    warning
+    warning,
+    kinds: [...new Set(items.map(({ kind }) => subjectText({ kind, name: ALL })))].join(', ')
   })
   if (labels === undefined) return []
   if (labels === 'timeout') err.line('no answer, which counts as no for an hour; `swarm consent forget` ends that')
   const silence = silentNo()
-  const answers = items.map(({ project, audience, kind, name, label }) => ({
-    project,
-    audience,
-    kind,
-    name,
-    ...(labels === 'timeout' ? silence : { isAllowed: labels.includes(plain(label)) })
-  }))
+  const answers = items.flatMap((item): Answer[] => {
+    const subject = subjectOf(item)
+    if (labels === 'timeout') return [{ ...subject, ...silence }]
+    if (Array.isArray(labels)) return [{ ...subject, isAllowed: labels.includes(plain(item.label)) }]
+    const general = { ...subject, project: ALL, name: ALL, isAllowed: labels === 'always' }
+    return isAllowed([general], subject) === undefined ? [general, { ...subject, isAllowed: true }] : [general]
+  })
   // The steps of a pipeline often lack the same things.
   return [...new Map(answers.map((answer) => [JSON.stringify(answer), answer])).values()]
 }

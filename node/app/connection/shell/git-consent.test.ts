@@ -10,14 +10,13 @@ import { missingRepository } from '../../submit/shell/repository.ts'
 import { plainSink } from '../../terminal/output.ts'
 import { type ConsentFlags, decide, type Destination } from './decide.ts'
 
-test('the commit and its history cause no hint, and each needs its own yes', async (t) => {
+test('the commit and its history each need their own yes', async (t) => {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-git-consent-')))
   t.teardown(() => rmSync(dir, { recursive: true }))
   commitFiles(dir, { 'train.py': '' })
   const project = { dir, root: dir, fields: {}, command: ['true'], env: {} }
   const finding = { project, missing: await missingRepository(project) }
-  const lines: string[] = []
-  const invocation = { flags: {}, env: {}, output: { err: plainSink((text) => void lines.push(String(text))) } }
+  const invocation = { flags: {}, env: {}, output: { err: plainSink(() => {}) } }
   const route = (body: object) => ({ $get: async () => Response.json(body) })
   const people = { ...route({ friends: [] }), tokens: route({ tokens: [] }) }
   const client = { privacy: route({ only: 'anyone' }), people, status: route({ network: 'lab' }) }
@@ -32,7 +31,8 @@ test('the commit and its history cause no hint, and each needs its own yes', asy
   }
   t.deepEqual(await sentAfterYesTo(), {})
   t.deepEqual(await sentAfterYesTo(GIT_HISTORY), {})
-  t.deepEqual(lines, [])
   t.deepEqual(await sentAfterYesTo('.git'), { repository: true })
+  // That stored yes was to the commits since the last tag.
+  t.deepEqual(await sentAfterYesTo('.git', '.git/history'), { repository: true })
   t.deepEqual(await sentAfterYesTo('.git', GIT_HISTORY), { repository: true, gitHistory: true })
 })

@@ -30,7 +30,7 @@ async function project(t: ExecutionContext, network?: string) {
     const within = inTerminal(replies.map((reply, index) => [index === 0 ? QUESTION : '[y/N]', reply]))
     return (await start(line.split(' '), { cwd, env, within }).ended).stdout
   }
-  const piped = async (line: string) => await swarm(line.split(' '), { cwd, env })
+  const piped = async (line: string, more = {}) => await swarm(line.split(' '), { cwd, env: { ...env, ...more } })
   const lastSent = (): unknown[] => {
     const job = place.sent.at(-1)
     return [job?.repository?.subdir, job?.include, job?.env['RUN_MODE']].flat().filter(Boolean)
@@ -59,7 +59,7 @@ const COMMANDS: Array<{ line: string; file?: string }> = [
 for (const { line, file } of COMMANDS)
   test(`a yes and the flags reach the jobs of swarm ${line}`, async (t) => {
     const { env, typed, piped, sentAs, write } = await project(t)
-    if (line.includes('again')) await piped(`run -d --name first ${PROGRAM}`)
+    if (line.includes('again')) await piped(`run -d --name first ${PROGRAM}`, { SWARM_STRICT: 'false' })
     if (line.includes('--on')) {
       const home = env['HOME'] ?? ''
       writeFileSync(join(home, 'ssh'), `#!/bin/sh\nexec '${process.execPath}' -- '${MAIN}' remote-host\n`, {
@@ -85,13 +85,14 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
   const mine = `run -d --only mine --name mine ${PROGRAM}`
   t.notRegex(await typed(mine, 'choose\r', '\r', 'y\r', 'y\r'), /trangers/)
   t.deepEqual(lastSent(), ['data', 'quick'])
-  t.regex((await piped(mine)).stderr, /^also sending to your machines: data.*RUN_MODE.*\n.*add: --repository$/m)
+  t.regex((await piped(mine)).stderr, /^also sending to your machines: data.*RUN_MODE/m)
   t.deepEqual(lastSent(), ['data', 'quick'])
   t.notRegex(readFileSync(join(dataDir, 'consent.json'), 'utf8'), /quick/)
   t.regex((await piped('job again mine -d --only anyone')).stderr, /RUN_MODE to anyone, which you have not allowed/)
 
   const { call } = await startAgent(t, cwd, env)
-  const answer = await call('run', { command: 'python train.py', name: 'agent', only: 'mine' })
+  t.regex(await call('run', { command: 'python train.py', only: 'mine' }), /names .*data/)
+  const answer = await call('run', { command: 'python train.py', name: 'agent', only: 'mine', strict: false })
   t.truthy(await sentAs('agent'), answer)
   t.deepEqual(lastSent(), [])
 
@@ -100,8 +101,32 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
   t.deepEqual(lastSent(), [])
   t.regex((await piped('consent')).stdout, /^ {2}send to your machines .*: src\/data\/?, RUN_MODE$/m)
   await piped('consent forget')
-  await piped(mine)
-  t.deepEqual(lastSent(), [])
+  t.regex((await piped(mine)).stderr, /which the job would not get/)
+})
+
+test('an answer can hold for all projects', async (t) => {
+  const { cwd, env, typed, piped, lastSent } = await project(t)
+  const line = `run -d --only mine ${PROGRAM}`
+  t.regex(await typed(line, 'always\r'), /decide about git, ignored files, variables in all projects/)
+  const other = join(env['HOME'] ?? '', 'other')
+  execFileSync('cp', ['-R', join(cwd, '..'), other])
+  const { stderr } = await swarm(line.split(' '), { cwd: join(other, 'src'), env })
+  t.regex(stderr, /also sending to your machines: the repository.*RUN_MODE/)
+  t.deepEqual(lastSent(), ['src', 'data', 'quick'])
+  t.regex((await piped('consent')).stdout, /^all projects\n {2}send to your machines/)
+  t.regex((await piped(`run -d ${PROGRAM}`)).stderr, /which the job would not get/)
+})
+
+test('a terminal asks once whether to run without a path outside the project', async (t) => {
+  const { cwd, env, piped, sent } = await project(t)
+  const file = join(env['HOME'] ?? '', 'corpus.txt')
+  writeFileSync(file, 'text')
+  const line = `run -d --only mine --repository --include data --shell-env RUN_MODE -- cat ${file}`
+  const within = (reply: string): string[] => inTerminal([['Run without it?', reply]])
+  t.regex((await start(line.split(' '), { cwd, env, within: within('\r') }).ended).stdout, /--data NAME=/)
+  await start(line.split(' '), { cwd, env, within: within('y\r') }).ended
+  await piped(line)
+  t.is(sent.length, 2)
 })
 
 test('a yes among friends keeps the job from strangers who join later, and a wider re-run asks again', async (t) => {
@@ -125,25 +150,23 @@ test('a stricter setting narrows the work that a yes submitted, and a wider one 
   t.deepEqual(await rulesWith('anyone'), ['--only mine,sam'])
 })
 
-test('--yes, Ctrl+D and a background job send nothing more, and leave no answer', async (t) => {
-  const { cwd, env, typed, piped, sent, lastSent } = await project(t)
+test('--yes, Ctrl+D and a background job are refused, and leave no answer', async (t) => {
+  const { cwd, env, typed, piped, sent } = await project(t)
   const within = inBackground()
   for (const run of [
     () => typed(`run -dy ${PROGRAM}`, 'y\r'),
     () => typed(`run -d ${PROGRAM}`, '\x04'),
     async () => (await start(`run -d ${PROGRAM}`.split(' '), { cwd, env, within }).ended).stdout
-  ]) {
-    t.regex(await run(), new RegExp(`add: ${FLAGS}`))
-    t.deepEqual(lastSent(), [])
-  }
-  t.is(sent.length, 3)
+  ])
+    t.regex(await run(), new RegExp(`to send: add ${FLAGS}`))
+  t.is(sent.length, 0)
   t.deepEqual(JSON.parse((await piped('consent --json')).stdout), { answers: [] })
 })
 
 test('silence is a timeout', (t) => {
   const from = (file: string): string => JSON.stringify(new URL(`../../terminal/${file}.ts`, import.meta.url))
   const program = `import { askToSend } from ${from('shell-question')}; import { processOutput } from ${from('output')}
-    console.log('answer: ' + await askToSend(processOutput(false).err, { who: 'anna', labels: ['A'] }, 500))`
+    console.log('answer: ' + await askToSend(processOutput(false).err, { who: 'anna', labels: ['A'], kinds: 'variables' }, 500))`
   const [python = '', ...args] = inTerminal([])
   const said = execFileSync(python, [...args, process.execPath, '--input-type=module', '-e', program], {
     timeout: 60_000

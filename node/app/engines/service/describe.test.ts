@@ -9,7 +9,7 @@ import { fetchModelMetadata } from './model.ts'
 test('a service warns of a local path that its replicas do not have', async (t) => {
   const folder = projectFolder(t, { 'app.py': '' })
   const asked = RunServiceSchema.parse({ folder, job: { command: 'python app.py --weights /tmp/ck' } })
-  const { warnings } = await requestedService(asked, { modelHub: undefined }, {})
+  const { warnings } = await requestedService(asked, { modelHub: undefined, strict: true }, {})
   t.regex(warnings.join(), /^\/tmp\/ck is not uploaded/)
 })
 

@@ -4,6 +4,7 @@ import type * as z from 'zod'
 import type { Config } from '../../../core/config/index.ts'
 import type { RunServiceSchema } from '../../schema/run.ts'
 import { jobParts } from '../../submit/job-file.ts'
+import { checkNamedFiles } from '../../submit/shell/find.ts'
 import { originNotice } from '../origin.ts'
 import type { ServeFlags } from '../flags.ts'
 import { fetchModelMetadata } from './model.ts'
@@ -16,7 +17,7 @@ import { commandWarnings, type Described, describeWorkload } from '../../submit/
  */
 export async function requestedService(
   { folder, job = {}, model, ...otherFields }: z.output<typeof RunServiceSchema>,
-  config: Pick<Config, 'modelHub'>,
+  config: Pick<Config, 'modelHub' | 'strict'>,
   processEnv: NodeJS.ProcessEnv
 ): Promise<Described<ServiceBody>> {
   const { flags, command, env } = jobParts(job, join(folder, 'service'), (path) => path.join('.'), {})
@@ -26,9 +27,12 @@ export async function requestedService(
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
   }
   const args = model === undefined ? command : [model, ...command]
-  return await describeService(
-    readService(serveFlags, args, processEnv, await fetchModelMetadata(args, config, processEnv, serveFlags)),
-    processEnv
+  const known = await fetchModelMetadata(args, config, processEnv, serveFlags)
+  return await checkNamedFiles(
+    processEnv,
+    config,
+    async (amend) =>
+      await describeService(readService(serveFlags, args, processEnv, known, undefined, amend), processEnv)
   )
 }
 

@@ -121,7 +121,7 @@ async function workloadGrants({ job, dir, alsoFrom = [] }: { job: Program; dir: 
 
 async function environmentGrants({ requirements, packages, repository }: Program): Promise<RequestedGrant[]> {
   const sentFolders = takeSendLines(packages?.text).sent.map(({ folder }) => folder)
-  const wanted = [requirements, repository?.stateFile, ...sentFolders].flatMap(readGrants)
+  const wanted = [requirements, repository?.stateFile, repository?.historyFile, ...sentFolders].flatMap(readGrants)
   if (requirements !== undefined)
     await readRequirementsFile(requirements, (path, namedIn) => wanted.push({ path, access: 'read', namedIn }))
   return wanted

@@ -8,11 +8,20 @@ import { makeFolderSync } from '../../../core/disk/folder.ts'
 import type { Stored } from '../../../core/state/schemas.ts'
 import { readState, writeState } from '../../../core/state/state-files.ts'
 import { ANYONE } from '../../../core/text/only.ts'
-import { isGitHistory } from './missing.ts'
+import { isGitHistory, isOutside } from './missing.ts'
 
 export type Answer = Stored<'consent'>['answers'][number]
 export type Subject = Omit<Answer, 'isAllowed' | 'expiresAt'>
 export type Audience = Answer['audience']
+
+/** The project and the name of an answer that holds for all of its kind. */
+export const ALL = '*'
+const ALL_TEXTS = {
+  environment: 'your environments',
+  repository: 'git',
+  path: 'ignored files',
+  variable: 'variables'
+}
 
 const LOCK_TIMEOUT_MS = 30_000
 const SILENT_NO_MS = 3_600_000
@@ -35,12 +44,21 @@ export async function changeAnswers(dataDir: string, change: (answers: Answer[])
   await withFileLock(`${file}.lock`, write, () => {}, AbortSignal.timeout(LOCK_TIMEOUT_MS))
 }
 
-/** A yes also holds for a narrower audience, and a no for a wider one. The latest counts. Undefined if none holds. */
-export function isAllowed(answers: readonly Answer[], { project, kind, name, audience }: Subject): boolean | undefined {
-  return answers
-    .filter((answer) => answer.project === project && answer.kind === kind && answer.name === name)
-    .findLast((answer) => (answer.isAllowed ? covers(answer.audience, audience) : covers(audience, answer.audience)))
-    ?.isAllowed
+/**
+ * A yes also holds for a narrower audience, and a no for a wider one. The latest counts, and the project's own answers
+ * come before those for all projects. Undefined if none holds.
+ */
+export function isAllowed(answers: readonly Answer[], subject: Subject): boolean | undefined {
+  const { kind, audience } = subject
+  const answerFor = (project: string, name: string): boolean | undefined =>
+    answers
+      .filter((answer) => answer.project === project && answer.kind === kind && answer.name === name)
+      .findLast((answer) => (answer.isAllowed ? covers(answer.audience, audience) : covers(audience, answer.audience)))
+      ?.isAllowed
+  const general = answerFor(ALL, ALL)
+  // A link in a cloned project may lead to any file of the user's.
+  const leadsOut = isOutside(subject) || subject.name.includes(' -> ')
+  return answerFor(subject.project, subject.name) ?? (general === true && leadsOut ? undefined : general)
 }
 
 function covers(wide: Audience, narrow: Audience): boolean {
@@ -60,7 +78,8 @@ export function audienceText(audiences: readonly Audience[], everyone: string = 
   return audiences[0]?.host ? `${who} through ${audiences[0].host}` : who
 }
 
-export function subjectText({ kind, name }: Subject): string {
+export function subjectText({ kind, name }: Pick<Subject, 'kind' | 'name'>): string {
+  if (name === ALL) return ALL_TEXTS[kind]
   if (isGitHistory({ kind, name })) return 'the git history'
   if (kind === 'repository') return name === '.git' ? 'the git commit' : 'the repository'
   return kind === 'environment' ? `the environment ${name}` : name

@@ -1,15 +1,19 @@
 /** Finds all that a job would lack of the user's shell, and the fields that would send it. */
 import { realpathSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { withScanCache } from '../../../core/disk/scan-cache.ts'
 import { CODE_FOLDER, INSTALLED_IN } from '../../../core/installation.ts'
+import type { Config } from '../../../core/config/index.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
 import { isNone } from '../../../jobs/fields/kinds.ts'
+import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { isHomeOrAbove, workingFolder } from '../job/source.ts'
 import { missingEnvironment } from './environment.ts'
 import { missingPaths } from './ignored.ts'
 import { pieceFiles } from './map-inputs.ts'
-import type { Missing, ShellJob, ShellProject } from './missing.ts'
+import type { Amend, Missing, ShellJob, ShellProject } from './missing.ts'
+import { isNamed, namedError, namedText, withNamed } from './named.ts'
 import { missingRepository } from './repository.ts'
 import { missingVariables } from './variables.ts'
 
@@ -21,7 +25,11 @@ export interface Finding {
 }
 
 /** Undefined for a job without a project. */
-export async function findMissing(job: ShellJob, env: NodeJS.ProcessEnv): Promise<Finding | undefined> {
+export async function findMissing(
+  job: ShellJob,
+  env: NodeJS.ProcessEnv,
+  finders = FINDERS
+): Promise<Finding | undefined> {
   const { fields, command, isOpen } = job
   if (fields.workingDir === undefined ? command.length === 0 || isHomeOrAbove('.', env) : isNone(fields.workingDir))
     return undefined
@@ -37,11 +45,36 @@ export async function findMissing(job: ShellJob, env: NodeJS.ProcessEnv): Promis
     Object.keys(added).some((field) => unset.includes(field)) ||
     (kind === 'variable' && (variables.includes(name) || unset.includes('env'))) ||
     (kind === 'path' && without.includes(resolve(project.root, name)))
-  const found = await Promise.all(FINDERS.map((find) => find(project)))
+  const found = await Promise.all(finders.map((find) => find(project)))
   const missing = found.flat().filter((item) => !isDecided(item))
   // A path above the working directory needs the repository, which must not be sent without being named.
   const needsRepository = fields.repository !== true && missing.some((item) => item.fields.repository === true)
   if (needsRepository && !missing.some(({ kind }) => kind === 'repository'))
     missing.unshift({ kind: 'repository', name: '.', label: 'the repository', fields: { repository: true } })
-  return { project, missing }
+  return { project, missing: await withNamed(project, missing) }
+}
+
+/**
+ * For the clients and agents, which have no shell and cannot be asked. A job that is not strict gets a warning.
+ * @param describe passes each job with a project through `amend`
+ * @throws UsageError if a job would lack a file that its command or code names
+ */
+export async function checkNamedFiles<Work extends { warnings: string[] }>(
+  env: NodeJS.ProcessEnv,
+  config: Pick<Config, 'strict'>,
+  describe: (amend: Amend) => Promise<Work>
+): Promise<Work> {
+  const jobs: ShellJob[] = []
+  return await withScanCache(async () => {
+    const work = await describe((job) => {
+      jobs.push(job)
+      return job.fields
+    })
+    for (const job of jobs) {
+      const named = (await findMissing(job, env, [missingRepository, missingPaths]))?.missing.filter(isNamed) ?? []
+      if (named.length > 0 && resolveStrict(job.fields, config)) throw namedError(named, false)
+      if (named.length > 0) work.warnings.push(namedText(named))
+    }
+    return work
+  })
 }

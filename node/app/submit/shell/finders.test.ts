@@ -10,11 +10,11 @@ import { LaunchScripts } from '../../../lease/environment/project/local/launch-s
 import { findProject } from '../../../lease/environment/project/packages.ts'
 import { mpiLaunches } from '../../../lease/mpi/command.ts'
 import { unusedFiles } from '../../../workloads/base/reruns/unused-files.ts'
-import { missingRepository } from './repository.ts'
+import { Mentions } from './mentions.ts'
 import { missingVariables } from './variables.ts'
 
 /** One line with something for each finder. */
-const LINE = 'mpirun gpu/bin/python train.py $EPOCHS && git rev-parse HEAD'
+const LINE = 'mpirun gpu/bin/python train.py $EPOCHS && true data/a'
 const RECIPE = `\t@${LINE.replace('$', () => '$$')}`
 const SCRIPT = `#!/bin/sh\n${LINE}`
 const PROJECT = {
@@ -51,7 +51,6 @@ for (const [command, files] of WAYS)
     const project = { dir, root: dir, fields: {}, command, env: { EPOCHS: '3' } }
     const { entries } = await selectEntries(dir, { maxEntries: 100 })
     const variables = await missingVariables(project)
-    const [repository] = await missingRepository(project)
     t.deepEqual(
       {
         packages: linesIn(await findProject(dir, command)),
@@ -59,10 +58,10 @@ for (const [command, files] of WAYS)
         mpi: mpiLaunches(command, dir).length > 0,
         virtualenv: new LaunchScripts(dir, command, {}).aliases(false)?.path,
         variables: variables.map(({ name }) => name),
-        commit: repository?.isOptional === false,
+        file: (await Mentions.of(project)).has(join(dir, 'data')),
         unused: await unusedFiles({ dir, entries, command, given: [] })
       },
-      { packages: ['tqdm'], ray: true, mpi: true, virtualenv: 'gpu', variables: ['EPOCHS'], commit: true, unused: [] }
+      { packages: ['tqdm'], ray: true, mpi: true, virtualenv: 'gpu', variables: ['EPOCHS'], file: true, unused: [] }
     )
 
     // The real tools confirm that the command runs the line.

@@ -218,8 +218,8 @@ test('only a job in place is offered the earlier runs of tools', async (t) => {
     '.dvc/cache/files/a': 'x',
     '.dvc/config.local': 'x'
   })
-  t.deepEqual(await offered(dir), [])
-  const paths = (await offered(dir, { inPlace: true })).flatMap(({ include }) => include)
+  t.deepEqual(await offered(dir, { inPlace: false }), [])
+  const paths = (await offered(dir)).flatMap(({ include }) => include)
   t.deepEqual(paths, ['.dvc/cache', 'mlruns', 'wandb'])
 })
 

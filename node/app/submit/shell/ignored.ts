@@ -1,5 +1,5 @@
-/** Finds the paths of a repository that a job lacks because git ignores them. Every walk is bounded. */
-import { lstatSync, realpathSync, statSync } from 'node:fs'
+/** Finds the paths of a project that a job lacks: ignored ones, and links that lead out. Every walk is bounded. */
+import { existsSync, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname, extname, join, matchesGlob, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { someNames } from '../../../core/text/some-names.ts'
@@ -24,6 +24,8 @@ const MAX_ENTRIES = { search: 10_000, folder: 1000, sizes: 3000 }
 const MAX_SIBLINGS = 3
 /** Beyond this, the items in a directory become that directory. */
 const MAX_ITEMS = 8
+/** So many paths of an item are compared with the program's words. */
+const MAX_NAMED_PATHS = 50
 const EMPTY = 'empty'
 
 interface Search extends SurveyOptions {
@@ -49,7 +51,7 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
     root,
     env,
     without,
-    isInPlace: fields.inPlace === true,
+    isInPlace: fields.inPlace !== false,
     rules: await readRules(root),
     budget: { entries: MAX_ENTRIES.search }
   }
@@ -58,6 +60,8 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
     included.some((each) => isWithin(path, each) || (each.includes('*') && matchesGlob(path, each)))
   const paths = (await ignoredPaths(search)).filter((path) => !isIncluded(path))
   const groups = grouped(paths.sort(), dir)
+  // A directory whose files are all included is no offer.
+  for (const each of included) for (const path of each.includes('*') ? globSync(each) : [each]) without.add(path)
   const missing: Array<Missing & Described> = []
   let emptyCount = 0
   for (const [key, members] of groups) {
@@ -72,12 +76,19 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
     const target = targets.size === 0 ? '' : ` -> ${someNames([...targets].sort(), MAX_SIBLINGS)}`
     if (size === EMPTY) emptyCount += 1
     const isGroupable = typeof size === 'number' && target === ''
+    // A program writes the runs of tools, also if it names them.
+    const isInput =
+      size !== EMPTY &&
+      !relative(root, key)
+        .split('/')
+        .some((part) => RUN_FOLDERS.includes(part))
     missing.push({
       kind: 'path',
       // A link that leads elsewhere needs new consent.
       name: relative(root, key) + target,
       label: shownName(`${name}${slash}${target} (${typeof size === 'number' ? bytes(size) : size})`),
       ...(isGroupable && { groupable: { path: shownName(name + slash), sizeBytes: size } }),
+      paths: isInput ? [key, ...members.slice(0, MAX_NAMED_PATHS)] : [],
       fields: { include: [name], ...(!isWithin(key, dir) && { repository: true }) }
     })
   }
@@ -102,8 +113,9 @@ async function ignoredPaths(search: Search): Promise<string[]> {
       const { name } = entry
       if (entry.isFile() && tracked?.has(prefix + name) === true) continue
       const isFolder = entry.isDirectory()
+      const isOuterLink = entry.isSymbolicLink() && leadsOutOf(root, join(folder, name))
       // Most entries end here, which keeps the search short among many files.
-      if (!isFolder && rules.gitRule(name, false) === undefined) continue
+      if (!isFolder && !isOuterLink && rules.gitRule(name, false) === undefined) continue
       const path = join(folder, name)
       const isOnTheWay = isFolder && isWithin(dir, path)
       // DVC keeps the passwords of its remotes in `config.local`.
@@ -111,19 +123,23 @@ async function ignoredPaths(search: Search): Promise<string[]> {
         ? !isInPlace
         : LITTER.test(name) || path.endsWith('/.dvc/config.local')
       if (!isOnTheWay && (isLitter || without.has(path) || isGenerated(path, isFolder))) continue
-      if (isOnTheWay || !rules.ignores(name, isFolder)) {
+      if (isOnTheWay || !(isOuterLink || rules.ignores(name, isFolder))) {
         const queue = isOnTheWay || isWithin(path, dir) ? near : far
         if (isFolder) queue.push({ folder: path, read: async () => await readRules(path, { rules, name }) })
         continue
       }
       const rule = rules.gitRule(name, isFolder)
-      if (rule === undefined || rules.ignores(name, isFolder, false)) continue
+      if ((rule === undefined && !isOuterLink) || rules.ignores(name, isFolder, false)) continue
       if (!entry.isFile() || !(await nested.has(relative(root, path)))) ignored.push(path)
     }
     const isPartial = entries.length === MAX_ENTRIES.folder && ignored.length > 0 && !isWithin(dir, folder)
     found.push(...(isPartial ? [folder] : ignored))
   }
   return found
+}
+
+function leadsOutOf(root: string, link: string): boolean {
+  return existsSync(link) && !isWithin(realpathSync(link), root)
 }
 
 function grouped(paths: string[], dir: string): Groups {

@@ -26,15 +26,23 @@ export interface Missing {
   label: string
   /** The fields that send it. Lists add to those that the job has. */
   fields: FieldFlags
-  /** Set if nothing shows that the job needs it. It joins a question that is asked anyway, and no hint names it. */
-  isOptional?: boolean
+  /** The absolute paths by which a program may name an ignored path. */
+  paths?: string[]
+  /** What the command or its code names of it: a variable, or paths as `.swarmignore` would list them. */
+  named?: string[]
 }
 
 /** The name of the item for `--git-history`, which a yes to the repository does not cover. */
-export const GIT_HISTORY = '.git/history'
+export const GIT_HISTORY = '.git/history/all'
 
+/** Also true for a stored yes to the commits since the last tag, which does not cover all commits. */
 export function isGitHistory({ kind, name }: Pick<Missing, 'kind' | 'name'>): boolean {
-  return kind === 'repository' && name === GIT_HISTORY
+  return kind === 'repository' && name.startsWith('.git/history')
+}
+
+/** No field sends a path outside the project to its place, so it can only be declined. */
+export function isOutside({ kind, name }: Pick<Missing, 'kind' | 'name'>): boolean {
+  return kind === 'path' && name.startsWith('/')
 }
 
 export interface MapInputs {

@@ -34,11 +34,9 @@ async function upload(t: ExecutionContext, dir: string) {
   return { ...packed, work, repository }
 }
 
-async function offered(dir: string, env = {}, fields = {}): Promise<string[]> {
-  const missing = await missingRepository({ dir, root: projectRoot(dir, env), fields, command: [], env })
-  return missing.map(
-    ({ label, isOptional, fields }) => (fields.gitHistory ? 'history' : label) + (isOptional ? '?' : '')
-  )
+async function offered(dir: string, env = {}): Promise<string[]> {
+  const missing = await missingRepository({ dir, root: projectRoot(dir, env), fields: {}, command: [], env })
+  return missing.map(({ label, fields }) => (fields.gitHistory ? 'history' : label))
 }
 
 test('without a state file, git names the commit, has no history or remotes, and refuses to compare', async (t) => {
@@ -93,15 +91,13 @@ test('a changed file above repeats a map, and a commit of unused code does not',
   t.not(await digestAfter({ 'data.txt': '2' }), first)
 })
 
-test('the repository is optional, unless there are files above or the code asks for its commit', async (t) => {
+test('git is offered in every repository of the user that does not ignore the working directory', async (t) => {
   const root = project(t, { '.gitignore': 'scratch/*\ntmp', 'scratch/a.py': '', 'tmp/a.py': '' })
   t.deepEqual(await offered(join(root, 'src'), { HOME: root }), [])
-  t.regex((await offered(join(root, 'src'))).join(), /^the repository \(.*\.\.\/tools\/\),history\?$/)
+  t.regex((await offered(join(root, 'src'))).join(), /^the repository \(.*\.\.\/tools\/\),history$/)
   for (const dir of [join(root, 'scratch'), join(root, 'tmp'), join(CODE_FOLDER, 'testnet/examples')])
     t.deepEqual(await offered(dir), [], dir)
-  t.deepEqual(await offered(root), ['the git commit?', 'history?'])
-  commitFiles(root, { 'src/log.py': 'sha = repo.head.object.hexsha; repo.is_dirty()' })
-  t.deepEqual(await offered(root), ['the git commit', 'history?'])
+  t.deepEqual(await offered(root), ['the git commit', 'history'])
 })
 
 test('the snapshot for --on covers the repository', async (t) => {
@@ -115,10 +111,4 @@ test('the snapshot for --on covers the repository', async (t) => {
     ['install.sh', 'src/train.py', 'tools/x.py'].map((path) => join(root, path))
   )
   t.regex(source.dir, /^\/host\/.*\/src$/)
-})
-
-test('a job in place causes a question about the commit, also if only a library may read it', async (t) => {
-  const root = project(t)
-  t.deepEqual(await offered(root), ['the git commit?', 'history?'])
-  t.deepEqual(await offered(root, {}, { inPlace: true }), ['the git commit', 'history?'])
 })

@@ -21,6 +21,11 @@ const MACHINE_NAMES = String.raw`
 const alternatives = (list: string): string => list.trim().split(/\s+/).join('|')
 const MACHINE = new RegExp(`^(?:(?:${alternatives(MACHINE_PREFIXES)})(?:_.*)?|${alternatives(MACHINE_NAMES)})$`, 'i')
 
+/** The variables of CI services whose names a user may choose too. */
+const CI_NAME =
+  /^(CIRCLECI|(BUILD|JOB|BRANCH|CHANGE|TAG|STAGE|EXECUTOR|AGENT|SYSTEM|PIPELINE|TF_BUILD|BITBUCKET|DRONE|CODEBUILD|TEAMCITY|APPVEYOR|SEMAPHORE)(_.*)?)$/
+const CI_MARKERS = ['CI', 'JENKINS_URL', 'TF_BUILD', 'TEAMCITY_VERSION', 'CODEBUILD_BUILD_ID']
+
 const SECRET_NAME =
   /SECRET|PASSW|PASSPHRASE|CREDENTIAL|PRIVATE|COOKIE|WEBHOOK|(?:KEYS?|TOKEN|AUTH|PASS|PWD)(?![A-Z])|(?:^|_)(?:PW|PAT|PIN|DSN|JWT|SALT|CREDS?|BEARER|SESSION|LOGIN|LICENSE|AUTHORIZATION)(?![A-Z])/i
 /** A secret among options or headers, several lines, or a long random word. */
@@ -49,6 +54,10 @@ const PACKAGES_BY_PREFIX = new Map([
 /** Whether a variable's name allows offering it. */
 export function isPortableName(name: string): boolean {
   return /^[A-Za-z]\w*$/.test(name) && !MACHINE.test(name) && !SECRET_NAME.test(name)
+}
+
+export function isOfCiService(name: string, env: NodeJS.ProcessEnv): boolean {
+  return CI_NAME.test(name) && CI_MARKERS.some((marker) => env[marker] !== undefined)
 }
 
 export function sensitiveKindOf(value: string): 'url' | 'secret' | undefined {

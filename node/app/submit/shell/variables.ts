@@ -21,11 +21,9 @@ export async function missingVariables(project: ShellProject): Promise<Missing[]
   const names = Object.keys(env).filter((name) => isUndecided(name, project) && !problemOf(name, project))
   if (names.length === 0) return []
   const shellText = shellTextOf(readCommand(project.command, dir, root))
-  const code = [shellText, project.fields.setup ?? '', ...(await projectCode(project))].join('\n')
-  // 'NAME', $NAME, ${NAME}, make's $(NAME), and Hydra's env:NAME.
-  const any = names.join('|')
-  const uses = code.matchAll(new RegExp(String.raw`["'](${any})\\?["']|(?:\$[{(]?|env:)(${any})\b`, 'g'))
-  const named = new Set(Array.from(uses, ([, quoted, expanded]) => quoted ?? expanded))
+  const texts = (await projectCodeFiles(project)).map((path) => readCode(path, MAX_FILE_BYTES))
+  const code = [shellText, project.fields.setup ?? '', ...texts].join('\n')
+  const named = variablesIn(code, names)
   const packages = packagesOf(project, code)
   // Many unrelated variables point into a home directory.
   const isHome = pathBelow(root, env['HOME'] ?? homedir()) !== undefined
@@ -35,6 +33,14 @@ export async function missingVariables(project: ShellProject): Promise<Missing[]
     const isAbove = project.fields.repository !== true && paths.some((path) => pathBelow(dir, path) === undefined)
     return [{ kind: 'variable', name, label: name, fields: { shellEnv: [name], ...(isAbove && { repository: true }) } }]
   })
+}
+
+/** Those of the names that the code has as 'NAME', $NAME, ${NAME}, make's $(NAME), or Hydra's env:NAME. */
+export function variablesIn(code: string, names: readonly string[]): Set<string> {
+  if (names.length === 0) return new Set()
+  const any = names.join('|')
+  const uses = code.matchAll(new RegExp(String.raw`["'](${any})\\?["']|(?:\$[{(]?|env:)(${any})\b`, 'g'))
+  return new Set(Array.from(uses, ([, quoted, expanded = '']) => quoted ?? expanded))
 }
 
 /** Warns of each variable that the user once agreed to send, but whose value must now stay here. */
@@ -60,7 +66,7 @@ function problemOf(name: string, { dir, root, env }: ShellProject): keyof typeof
 }
 
 /** The project's source files, beginning with those nearest to the working directory. */
-async function projectCode({ dir, root }: ShellProject): Promise<string[]> {
+export async function projectCodeFiles({ dir, root }: ShellProject): Promise<string[]> {
   // The upload reports a directory that cannot be listed.
   const paths = await listRepositoryCode(dir, root).catch(() => [])
   const isAbove = (file: string): number => Number(!file.startsWith(`${dir}/`))
@@ -69,7 +75,6 @@ async function projectCode({ dir, root }: ShellProject): Promise<string[]> {
     .map((path) => join(root, path))
     .sort((a, b) => isAbove(a) - isAbove(b) || a.length - b.length)
     .slice(0, MAX_FILES)
-    .map((path) => readCode(path, MAX_FILE_BYTES))
 }
 
 /** Without a virtualenv or conda environment, the code's imports show what is installed. */

@@ -1,12 +1,13 @@
-/** The `.git` of a job. It is written anew, so it has no remotes, hooks or other branches. */
+/** The `.git` of a job. It is written anew, so it has no remotes or hooks. */
 import { mkdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { deflateSync } from 'node:zlib'
+import type * as z from 'zod'
 import { pacer } from '../../../core/disk/file-calls.ts'
 import type { SelectedEntry } from '../select.ts'
 import type { Repository } from '../upload-root.ts'
 import { type Algorithm, encodeIndex } from './index-file.ts'
-import { type GitState, GitStateSchema } from './state.ts'
+import { type GitHistory, GitHistorySchema, type GitState, GitStateSchema } from './state.ts'
 import { UploadedFiles, withHeader } from './uploaded-files.ts'
 
 /** A fixed time, so that the same state gives the same archive. Zip files cannot have one before 1980. */
@@ -34,14 +35,17 @@ export async function writeGitFolder(
   repository: Repository,
   upload: Upload
 ): Promise<{ entries: SelectedEntry[]; warnings: string[] }> {
-  const { head, stateFile } = repository
-  const read = stateFile === undefined ? undefined : readState(stateFile)
+  const { head, stateFile, historyFile } = repository
+  const read = stateFile === undefined ? undefined : readStored(stateFile, GitStateSchema)
+  const history = read && historyFile !== undefined ? readStored(historyFile, GitHistorySchema) : undefined
   const algorithm = (head?.commit ?? read?.files[0]?.id)?.length === 64 ? 'sha256' : 'sha1'
   const state = read && (await new UploadedFiles(upload.dir, upload.entries, algorithm).fit(read))
   const warnings = state?.warnings ?? (head === undefined ? [] : [onlyCommitWarning(repository)])
+  if (state !== undefined && historyFile !== undefined && history === undefined)
+    warnings.push(`the job gets no git history, because the node cannot read ${historyFile}`)
   const sent = state ?? (head && commitOnly(head))
   if (sent === undefined) return { entries: [], warnings }
-  const contents = contentsOf(sent, head?.commit, algorithm)
+  const contents = contentsOf(sent, history, head?.commit, algorithm)
   contents.set(INDEX, state === undefined ? NO_INDEX : encodeIndex(state.files, algorithm))
   // A sparse clone can have far more trees than files.
   if (state !== undefined && upload.entries.length + contents.size > upload.maxEntries) {
@@ -55,9 +59,9 @@ export async function writeGitFolder(
   return { entries, warnings }
 }
 
-function readState(file: string): GitState | undefined {
+function readStored<T>(file: string, schema: z.ZodType<T>): T | undefined {
   try {
-    return statSync(file).isFile() ? GitStateSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined
+    return statSync(file).isFile() ? schema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined
   } catch {
     return undefined
   }
@@ -71,11 +75,17 @@ function onlyCommitWarning({ stateFile, problem }: Repository): string {
 
 function commitOnly({ commit, branch, object }: NonNullable<Repository['head']>): GitState {
   const objects = [{ id: commit, type: 'commit' as const, content: object }]
-  return { branch, files: [], objects, shallow: [commit], settings: {}, warnings: [] }
+  return { branch, files: [], objects, settings: {}, warnings: [] }
 }
 
-function contentsOf(state: GitState, commit: string | undefined, algorithm: Algorithm): Contents {
-  const { branch, tag, shallow } = state
+function contentsOf(
+  state: GitState,
+  history: GitHistory | undefined,
+  commit: string | undefined,
+  algorithm: Algorithm
+): Contents {
+  const { branch } = state
+  const shallow = history?.shallow ?? (commit === undefined ? [] : [commit])
   const contents: Contents = new Map()
   const add = (path: string, content?: Buffer | string): void => {
     if (path !== '.git') add(dirname(path))
@@ -93,8 +103,12 @@ function contentsOf(state: GitState, commit: string | undefined, algorithm: Algo
   add('.git/refs/heads')
   if (branch !== '' && commit !== undefined) add(`.git/refs/heads/${branch}`, `${commit}\n`)
   add('.git/refs/tags')
-  if (tag !== undefined) add(`.git/refs/tags/${tag.name}`, `${tag.id}\n`)
   add('.git/objects/pack')
+  if (history !== undefined) {
+    add('.git/packed-refs', history.refs.map(({ id, name }) => `${id} ${name}\n`).join(''))
+    add('.git/objects/pack/pack-history.pack', Buffer.from(history.pack, 'base64'))
+    add('.git/objects/pack/pack-history.idx', Buffer.from(history.index, 'base64'))
+  }
   // Each object is a file of its own, so that an incremental upload sends only the new ones.
   for (const { id, type, content } of state.objects.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
     add(`.git/objects/${id.slice(0, 2)}/${id.slice(2)}`, deflateSync(withHeader(type, Buffer.from(content, 'base64'))))

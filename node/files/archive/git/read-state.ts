@@ -4,7 +4,7 @@ import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../byte-names.ts'
 import { linkEscapes } from '../include/links.ts'
 import type { Repository } from '../upload-root.ts'
-import { type History, NO_COMMIT, readCommit, readHistory } from './history.ts'
+import { readCommits } from './history.ts'
 import { readOldContent, type Version } from './old-content.ts'
 import { GitReader, problemOf } from './reader.ts'
 import { type GitState, GitStateSchema, type TrackedFile } from './state.ts'
@@ -26,7 +26,7 @@ interface Change {
   ids: string[]
 }
 
-interface SentHistory extends History {
+interface SentObjects extends Pick<GitState, 'objects' | 'warnings'> {
   /** Whether `git show` can search the commit for renamed files. */
   showsRenames: boolean
 }
@@ -64,8 +64,8 @@ export async function readGitState(
   }
 }
 
-async function readWithoutHistory(reader: GitReader, commit: string | undefined): Promise<SentHistory> {
-  return { ...(commit === undefined ? NO_COMMIT : await readCommit(reader, commit)), showsRenames: true }
+async function readWithoutHistory(reader: GitReader, commit: string | undefined): Promise<SentObjects> {
+  return { objects: commit === undefined ? [] : await readCommits(reader, [commit]), warnings: [], showsRenames: true }
 }
 
 async function readWithHistory(
@@ -73,19 +73,19 @@ async function readWithHistory(
   commit: string | undefined,
   changes: readonly Change[],
   excluded: readonly string[]
-): Promise<SentHistory> {
+): Promise<SentObjects> {
   try {
-    const history = commit === undefined ? NO_COMMIT : await readHistory(reader, commit)
+    // `git show -s` compares the commit with its parents.
+    const commits = commit === undefined ? [] : await readCommits(reader, [commit, `${commit}^@`])
     const old = await readOldContent(reader, versionsOf(changes), excluded)
     return {
-      ...history,
-      objects: [...history.objects, ...old.objects],
-      warnings: [...history.warnings, ...old.warnings],
+      objects: [...commits, ...old.objects],
+      warnings: old.warnings,
       showsRenames: commit === undefined || !(await addsAndDeletes(reader, commit))
     }
   } catch (error) {
     // A partial clone lacks old objects, but has all that `git status` needs.
-    const warning = `the job gets no git history, because git cannot read it offline: ${problemOf(error)}`
+    const warning = `\`git diff\` and \`git show\` fail in the job, because git cannot read old content offline: ${problemOf(error)}`
     return { ...(await readWithoutHistory(reader, commit)), warnings: [warning] }
   }
 }

@@ -27,7 +27,7 @@ export class GitReader {
   }
 
   async lines(...args: string[]): Promise<string[]> {
-    return (await this.#run(args)).toString().split('\n').slice(0, -1)
+    return (await this.run(args)).toString().split('\n').slice(0, -1)
   }
 
   /** The first line of the answer. Undefined if git has none. */
@@ -37,20 +37,20 @@ export class GitReader {
 
   /** The output of a command with `-z`, encoded as in `byte-names.ts`. */
   async records(args: string[], input?: Buffer): Promise<string[]> {
-    const records = (await this.#run(args, input)).toString('latin1').split('\0').slice(0, -1)
+    const records = (await this.run(args, input)).toString('latin1').split('\0').slice(0, -1)
     return records.map((record) => nameOf(Buffer.from(record, 'latin1')))
   }
 
   /** The sizes of those objects that exist. */
   async sizes(ids: readonly string[]): Promise<Map<string, number>> {
-    const output = await this.#run(['cat-file', '--batch-check'], Buffer.from(ids.join('\n')))
+    const output = await this.run(['cat-file', '--batch-check'], Buffer.from(ids.join('\n')))
     return new Map(
       [...output.toString().matchAll(/^(\w+) \w+ (\d+)$/gm)].map(([, id = '', size]) => [id, Number(size)])
     )
   }
 
   async objects(ids: readonly string[]): Promise<GitObject[]> {
-    const output = await this.#run(['cat-file', '--batch'], Buffer.from(ids.join('\n')))
+    const output = await this.run(['cat-file', '--batch'], Buffer.from(ids.join('\n')))
     const objects: GitObject[] = []
     for (let at = 0; at < output.length; ) {
       const start = output.indexOf('\n', at) + 1
@@ -63,7 +63,7 @@ export class GitReader {
     return objects
   }
 
-  async #run(args: string[], input?: Buffer): Promise<Buffer> {
+  async run(args: string[], input?: Buffer): Promise<Buffer> {
     return await git(this.root, [...this.#flags, ...args], {}, input)
   }
 }

@@ -35,15 +35,23 @@ export const GitStateSchema = z.object({
   branch: Path.or(z.literal('')),
   files: z.array(TrackedFileSchema),
   objects: z.array(GitObjectSchema),
-  /** The commits whose parents are not all sent. */
-  shallow: z.array(Id),
-  tag: z.object({ name: Path, id: Id }).optional(),
   settings: z.record(z.string().regex(/^\w+\.\w+$/), z.string().regex(/^\w+$/)),
   /** `user.name` and `user.email`, without which a job cannot commit or stash. They are sent only with the history. */
   user: z.record(z.enum(['name', 'email']), z.string().regex(/^\P{Cc}+$/u)).optional(),
   warnings: z.array(z.string())
 })
 
+/** It changes only with a commit, so it is kept apart from the state. */
+export const GitHistorySchema = z.object({
+  refs: z.array(z.object({ name: z.string().regex(/^refs\/(heads|tags)\/[^\n]+$/), id: Id })),
+  /** The commits at which a shallow clone ends. */
+  shallow: z.array(Id),
+  /** A pack of all commits and tags, and its index, in base64. */
+  pack: z.string(),
+  index: z.string()
+})
+
+export type GitHistory = z.infer<typeof GitHistorySchema>
 export type TrackedFile = z.infer<typeof TrackedFileSchema>
 export type GitObject = z.infer<typeof GitObjectSchema>
 export type GitState = z.infer<typeof GitStateSchema>
