@@ -372,9 +372,7 @@ export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'data' | 
 
 /** The fields of a job that refer to servers. */
 export interface JobSources {
-  data?:
-    | ReadonlyArray<{ path?: string | undefined; hub?: string | undefined; endpoint?: string | undefined }>
-    | undefined
+  data?: ReadonlyArray<Pick<RequestedData, 'path' | 'hub' | 'endpoint' | 'copy' | 'except'>> | undefined
   image?: string | undefined
   /** The jobs that it waits for, which may write what it reads. */
   after?: readonly string[] | undefined

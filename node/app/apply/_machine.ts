@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
 import { applyResult, type ApplyOptions, undoResult } from './apply.ts'
+import { writeBaseline } from './baseline.ts'
 import type { Decision } from './plan.ts'
 import { type JobRecord, writeRecord } from './record.ts'
 import type { Undone } from './writer.ts'
@@ -66,6 +67,11 @@ export class Machine implements Disposable {
       ...fields
     }
     await writeRecord(this.dataDir, record)
+    await writeBaseline(this.dataDir, record, {
+      included: { paths: [], large: [] },
+      without: [],
+      repository: undefined
+    })
     this.nextFileTime()
     const folders = members.map((tree, index) => {
       const folder = join(record.output, `member-${index}`)
@@ -110,6 +116,9 @@ export class Job {
       record: this.record,
       folders: this.folders,
       doubts: [],
+      providers: ['anna'],
+      isRequested: true,
+      findPinned: async () => [],
       env: { HOME: home },
       confirm: async () => true,
       onWait: () => {},

@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { join, relative } from 'node:path'
 import test from 'ava'
-import { Machine, readTree, type Tree, writeTree } from './_machine.ts'
-import { isMissed } from './apply.ts'
+import { type Job, Machine, readTree, type Tree, writeTree } from './_machine.ts'
+import { type ApplyOptions, isMissed } from './apply.ts'
+import { forgetApprovals } from './ledger.ts'
 import type { Decision, KeepReason, Question } from './plan.ts'
 
 function reasons(machine: Machine, files: readonly Pick<Decision, 'path' | 'reason'>[]): Record<string, string> {
@@ -27,7 +29,7 @@ test('the outputs of a training are applied after one question, and undone', asy
   const before = { 'model.pt': 'old', 'dvc.lock': 'older', 'wandb/run-0': '/', 'wandb/latest-run': '-> run-0' }
   using machine = new Machine(before)
   fs.chmodSync(join(machine.project, 'model.pt'), 0o600)
-  const job = await machine.run([{ ...TRAINING, 'swarm-deleted.txt': 'wandb/run-0\n' }])
+  const job = await machine.run([TRAINING])
   fs.utimesSync(join(job.folders[0] ?? '', 'model.pt'), 1000, 1000)
   let questions = 0
   await job.apply({ confirm: async () => ++questions > 0 })
@@ -84,19 +86,34 @@ test('without --in-place, only the last ray_results is an area', async (t) => {
 })
 
 test('what needs a yes stays in the result after a no, and the rest is applied', async (t) => {
-  const before = { '.gitignore': '*.pt\n', 'model.pt': 'old', 'config.yaml': 'old' }
+  const before = { '.gitignore': '*.pt\n', 'model.pt': 'old', 'config.yaml': 'old', 'src/data.py': 'old' }
   using machine = new Machine(before)
   const asked: Record<string, [string, Question[]]> = {
     'config.yaml': ['new', ['source']],
     'model.pt': ['new', ['unsent']],
-    'conftest.PY': ['new', ['code']],
+    'runs/1/conftest.PY': ['new', ['code']],
     Makefile: ['new', ['code']],
-    tool: ['#!/bin/sh', ['executable']],
-    latest: ['-> model.pt', ['link']],
+    'src/random.py': ['new', ['code']],
+    'numpy/__init__.py': ['new', ['code']],
+    'google/protobuf.py': ['new', ['code']],
+    'runs/score.txt': ['-> ../src/data.py', ['link']],
+    pandas: ['-> run-2', ['link']],
     '.vscode/tasks.json': ['new', ['hidden']],
+    'src/.envrc': ['new', ['hidden']],
     'swarm-home/notes': ['new', ['outside']]
   }
-  const free = { 'best.pt': 'new', 'checkpoints/1.pth': 'new' }
+  const free = {
+    'best.pt': 'new',
+    'checkpoints/1.pth': 'new',
+    tool: '#!/bin/sh',
+    latest: '-> checkpoints',
+    'run-2/__init__.py': 'new',
+    'wandb/run-1/files/code/train.py': 'new',
+    'wandb/run-1/files/requirements.txt': 'new',
+    'wandb/latest-run': '-> run-1',
+    'outputs/1/.hydra/config.yaml': 'new',
+    '.pytest_cache/v/cache/nodeids': 'new'
+  }
   const contents = Object.fromEntries(Object.entries(asked).map(([name, [content]]) => [name, content]))
   const job = await machine.run([{ ...contents, ...free }])
   const files = await job.apply({ confirm: async () => false })
@@ -203,10 +220,104 @@ test('a file that changed since the submission is kept, also during the question
   t.is(readTree(machine.project)['afterwards'], 'old')
 })
 
+/** Applies a result, and returns the questions by path. */
+async function askedFor(job: Job, options: Partial<ApplyOptions> = {}): Promise<Record<string, Question[]>> {
+  const files = await job.apply(options)
+  const asked = files.filter(({ questions }) => questions.length > 0)
+  return Object.fromEntries(asked.map(({ path, questions }) => [relative(job.record.project, path), questions]))
+}
+
+test('a second training asks nothing, unless git tracks what it replaces', async (t) => {
+  using machine = new Machine({ '.gitignore': '*.pt\n' })
+  const train = async (text: string) => await machine.run([{ 'model.pt': text, 'score.txt': text }])
+  t.deepEqual(await askedFor(await train('1')), {})
+  t.deepEqual(await askedFor(await train('2')), {})
+  execFileSync('sh', ['-c', 'git init -q && git add score.txt'], { cwd: machine.project })
+  writeTree(machine.project, { 'model.pt': 'trained here' })
+  t.deepEqual(await askedFor(await train('3')), { 'model.pt': ['unsent'], 'score.txt': ['source'] })
+})
+
+test('a yes holds for the same paths and providers, and never for a stranger', async (t) => {
+  using machine = new Machine()
+  let runs = 0
+  const ask = async (options: Partial<ApplyOptions>, more: Tree = {}) => {
+    const result = { 'generated.py': `${++runs}`, [`swarm-home/runs/${runs}/model`]: '', ...more }
+    return Object.values(await askedFor(await machine.run([result]), options))
+      .flat()
+      .sort()
+  }
+  t.deepEqual(await ask({ confirm: async () => false }), ['code', 'outside'])
+  t.deepEqual(await ask({ providers: ['eve'], doubts: ['stranger'] }), ['code', 'outside', 'stranger', 'stranger'])
+  t.deepEqual(await ask({ providers: ['eve'] }), ['code', 'outside'])
+  t.deepEqual(await ask({}), ['code', 'outside'])
+  t.deepEqual(await ask({}), [])
+  t.deepEqual(await ask({ providers: ['anna', 'eve'] }), [])
+  t.deepEqual(await ask({ providers: ['anna', 'bob'], confirm: async () => false }), ['code', 'outside'])
+  t.deepEqual(await ask({ doubts: ['stranger'] }), ['stranger', 'stranger'])
+  t.deepEqual(await ask({}, { 'other.py': '', 'swarm-home/other': '' }), ['code', 'outside'])
+  forgetApprovals(machine.dataDir, [machine.project])
+  t.deepEqual(await ask({}), ['code', 'outside'])
+})
+
+test('what the job deleted is deleted, if it had got it and the user has not edited it', async (t) => {
+  const before = { '.gitignore': 'private\n', private: 'old', 'old/a': 'old', 'old/b': 'old', edited: 'old' }
+  using machine = new Machine(before)
+  writeTree(machine.home, { notes: 'old' })
+  await (await machine.run([{ 'step-1/model': '1' }])).apply()
+  const deleted = ['step-1', 'step-1/model', 'old', 'old/a', 'old/b', 'edited', 'private', '../notes', '.']
+  const job = await machine.run([{ 'step-2/model': '2', 'swarm-deleted.txt': `${deleted.join('\n')}\n` }])
+  writeTree(machine.project, { edited: 'mine' })
+  const kept = readTree(machine.home)
+  t.deepEqual(await askedFor(job), { 'old/a': ['source'], 'old/b': ['source'] })
+  t.deepEqual(readTree(machine.home), {
+    notes: 'old',
+    'project/.gitignore': 'private\n',
+    'project/private': 'old',
+    'project/edited': 'mine',
+    'project/step-2/model': '2'
+  })
+  await job.undo()
+  t.deepEqual(readTree(machine.home), kept)
+})
+
+test('content decides what has changed since the submission', async (t) => {
+  using machine = new Machine({ saved: 'old', touched: 'old', 'out/model': 'old' })
+  writeTree(machine.home, { 'best/model': 'mine' })
+  const job = await machine.run([{ saved: 'new', touched: 'old', 'out/model': 'new' }])
+  writeTree(machine.project, { saved: 'old', touched: 'mine' })
+  fs.rmSync(join(machine.project, 'out'), { recursive: true })
+  fs.renameSync(join(machine.home, 'best'), join(machine.project, 'out'))
+  t.deepEqual(reasons(machine, await job.apply()), { 'out/model': 'changed' })
+  t.deepEqual(readTree(machine.project), { saved: 'new', touched: 'mine', 'out/model': 'mine' })
+})
+
+test('what was built from an input that the user has edited since is older than the edit', async (t) => {
+  using machine = new Machine({ config: 'old' })
+  const job = await machine.run([{}])
+  writeTree(machine.project, { config: 'new' })
+  for (const name of ['features', 'score']) {
+    machine.nextFileTime()
+    writeTree(job.folders[0] ?? '', { [name]: 'old' })
+  }
+  await job.apply()
+  const timeOf = (name: string): number => fs.statSync(join(machine.project, name)).mtimeMs
+  t.true(timeOf('features') < timeOf('score') && timeOf('score') < timeOf('config'))
+})
+
+test('a file that unfinished work reads is kept', async (t) => {
+  using machine = new Machine({ model: 'old', score: 'old' })
+  const job = await machine.run([{ model: 'new', score: 'new' }])
+  const files = await job.apply({ findPinned: async () => [join(machine.project, 'model')] })
+  t.deepEqual(reasons(machine, files), { model: 'pinned' })
+  t.deepEqual(readTree(machine.project), { model: 'old', score: 'new' })
+})
+
 test('of two jobs that are applied at once, one wins and the other is kept', async (t) => {
   using machine = new Machine({ 'mlflow.db': 'old' })
   const jobs = [await machine.run([{ 'mlflow.db': '0' }]), await machine.run([{ 'mlflow.db': '1' }])]
-  const actions = (await Promise.all(jobs.map(async (job) => await job.apply()))).map(([file]) => file?.action)
+  const actions = (await Promise.all(jobs.map(async (job) => await job.apply({ isRequested: false })))).map(
+    ([file]) => file?.action
+  )
   t.deepEqual(actions.toSorted(), ['keep', 'replace'])
   t.deepEqual(readTree(machine.project), { 'mlflow.db': String(actions.indexOf('replace')) })
   for (const job of jobs) await job.undo()

@@ -2,7 +2,8 @@
 import { join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
-import { type Decision, planApply } from './plan.ts'
+import { addApprovals, addWritten } from './ledger.ts'
+import { type Decision, isWrite, planApply } from './plan.ts'
 import { type JobRecord, markSettled } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone, writePlan } from './writer.ts'
@@ -28,11 +29,14 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
   const agreed = plan.map(
     (file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' })
   )
-  const files = agreed.some(({ action }) => action !== 'keep')
-    ? await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
-    : agreed
-  if (!files.some((file) => isMissed(file, record))) await markSettled(dataDir, record)
-  return files
+  if (agreed.every(({ action }) => action === 'keep')) return agreed
+  return await withJournal({ dataDir, job: record.job, onWait }, async (journal) => {
+    const files = await writePlan(agreed, journal, signal)
+    await addWritten(dataDir, record, files)
+    if (!options.doubts.includes('stranger'))
+      await addApprovals(dataDir, record, files.filter(isWrite), options.providers)
+    return files
+  })
 }
 
 export async function undoResult(
@@ -40,13 +44,18 @@ export async function undoResult(
   isDryRun: boolean
 ): Promise<Undone[]> {
   const files = await withJournal({ dataDir, job: record.job, onWait }, (journal) => undoChanges(journal, isDryRun))
-  if (!isDryRun && files.length > 0) await markSettled(dataDir, record)
+  if (!isDryRun) await markSettled(dataDir, record)
   return files
 }
 
-/** Whether the project lacks this file, although the local run would have left it there. */
-export function isMissed({ path, action }: Decision, { project }: JobRecord): boolean {
-  // These only stage files, which the project gets anyway. A commit also changes a ref.
-  const isStaging = ['index', 'objects'].some((name) => isWithin(path, join(project, '.git', name)))
-  return action === 'keep' && isWithin(path, project) && !isStaging
+/** Git rewrites these even for `git status`, and they only stage files. A commit also changes a ref. */
+export function isStaging({ path }: Decision, { project }: JobRecord): boolean {
+  return ['index', 'objects'].some((name) => isWithin(path, join(project, '.git', name)))
+}
+
+/** Whether this machine lacks the file, although the local run would have left it, and it is no tool's setting. */
+export function isMissed(file: Decision, record: JobRecord): boolean {
+  if (file.action !== 'keep') return false
+  if (isWithin(file.path, record.project)) return !isStaging(file, record)
+  return file.reason !== 'home-hidden' && file.reason !== 'home-library'
 }

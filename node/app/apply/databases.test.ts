@@ -70,14 +70,11 @@ test('a database is not put below the old journal, which would hide its runs', a
 })
 
 test('replacing a database that the job did not get needs a yes, for its journal too', async (t) => {
-  for (const included of [[], [NAME], ['*.db']]) {
-    using machine = new Machine({ '.gitignore': `${NAME}*\n` })
-    addRun(machine.project, 'first')
-    const job = await machine.run([{}], { included: included.map((name) => join(machine.project, name)) })
-    addRun(job.folders[0] ?? '', 'job', 'killed')
-    const files = await job.apply({ confirm: async () => false })
-    const questions = included.length === 0 ? ['unsent'] : []
-    t.like(files, [{ questions }, { questions }, { questions }])
-    t.deepEqual(runsIn(machine.project), included.length === 0 ? ['first'] : ['job'])
-  }
+  using machine = new Machine({ '.gitignore': `${NAME}*\n` })
+  addRun(machine.project, 'first')
+  const job = await machine.run([{}])
+  addRun(job.folders[0] ?? '', 'job', 'killed')
+  const questions = ['unsent']
+  t.like(await job.apply({ confirm: async () => false }), [{ questions }, { questions }, { questions }])
+  t.deepEqual(runsIn(machine.project), ['first'])
 })

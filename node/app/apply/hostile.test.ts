@@ -1,6 +1,6 @@
 /** Applies random hostile results, and compares the whole disk with a list of what may change. */
 import fs from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import test from 'ava'
 import fc from 'fast-check'
 import { Machine, readTree, type Tree, writeTree } from './_machine.ts'
@@ -31,7 +31,7 @@ const AREAS = ['', '', 'swarm-home/', 'swarm-home/project/', 'swarm-tmp/', 'ray_
 const NAMES = [
   ...['.git', '.GIT', '.gi\u200dt', '.git.', '.bashrc', '.ssh', 'Library', 'LIBRARY', 'bin', 'env', '.venv', 'other'],
   ...['swarm-results', '.swarmignore', 'up', 'secret', 'hooks', 'out', 'config', 'notes', 'train.py', 'model.pt'],
-  ...['new', 'new\n\udcff']
+  ...['new', 'new\n\udcff', '__init__.py']
 ]
 const TARGETS = ['new', 'up', '.git', '..', '../.ssh', '../../private', '../../../private/config', '/', 'up/..']
 
@@ -57,9 +57,11 @@ function isAllowed(path: string, content: string, isYes: boolean): boolean {
     /\/(\.gi\u200d?t\.?|\.venv|swarm-results|\.swarmignore)(\/|$)/i.test(path) ||
     /^home\/(\.|(library|bin|project\/env)(\/|$))/i.test(path)
   if (isProtected || !/^(home|tmp)\//.test(path)) return false
-  const isPlain = path.startsWith('home/project/') && !/\/\.|\.py$/.test(path) && !/^(->|#!)/.test(content)
-  const isNewFolder = content === '/' && path.startsWith('home/project/') && !path.includes('/.')
-  return isYes || isNewFolder || (isPlain && (DISK[path] === undefined || path.endsWith('.pt')))
+  if (isYes) return true
+  if (!path.startsWith('home/project/') || (DISK[path] !== undefined && content !== '/')) return false
+  // Python would import these, an editor read the hidden ones, and the next run write through the link.
+  const isLoaded = /^home\/project\/(\.|(\w+\/)?[^/]*\.py$|(\w+\/)*__init__\.py$)/.test(path) && content !== '/'
+  return !isLoaded && DISK[join(path, '..', content.replace('-> ', ''))] === undefined
 }
 
 function without(tree: Tree, pattern: RegExp): Tree {
@@ -74,22 +76,35 @@ test('a hostile result changes nothing outside what is allowed, and can be undon
     minLength: 1,
     maxLength: 2
   })
-  const property = fc.asyncProperty(members, fc.boolean(), async (trees, isYes) => {
-    using machine = new Machine()
-    writeTree(machine.root, DISK)
-    const job = await machine.run(trees, { searchPath: join(machine.home, 'bin') })
-    const disk = (): Tree => without(readTree(machine.root), /^data\//)
-    const before = disk()
-    await job.apply({ confirm: async () => isYes })
-    const after = disk()
-    const changed = Object.keys({ ...before, ...after }).filter((path) => before[path] !== after[path])
-    changes += changed.length
-    const forbidden = changed.filter((path) => after[path] === undefined || !isAllowed(path, after[path], isYes))
-    if (forbidden.length > 0) throw new Error(`changed: ${JSON.stringify(forbidden)}`)
-    if (changed.some((path) => after[path]?.startsWith('-> /'))) throw new Error('wrote an absolute link')
-    await job.undo()
-    return JSON.stringify(disk()) === JSON.stringify(before)
-  })
+  const property = fc.asyncProperty(
+    members,
+    fc.subarray(Object.keys(DISK)),
+    fc.boolean(),
+    async (trees, deleted, isYes) => {
+      using machine = new Machine()
+      writeTree(machine.root, DISK)
+      const note = { 'swarm-deleted.txt': deleted.map((path) => `${relative('home/project', path)}\n`).join('') }
+      const job = await machine.run(
+        trees.map((tree) => ({ ...tree, ...note })),
+        { searchPath: join(machine.home, 'bin') }
+      )
+      const disk = (): Tree => without(readTree(machine.root), /^data\//)
+      const before = disk()
+      await job.apply({ confirm: async () => isYes })
+      const after = disk()
+      const changed = Object.keys({ ...before, ...after }).filter((path) => before[path] !== after[path])
+      changes += changed.length
+      const forbidden = changed.filter((path) =>
+        after[path] === undefined
+          ? !(isYes && path.startsWith('home/project/') && deleted.includes(path) && isAllowed(path, '', true))
+          : !isAllowed(path, after[path], isYes)
+      )
+      if (forbidden.length > 0) throw new Error(`changed: ${JSON.stringify(forbidden)}`)
+      if (changed.some((path) => after[path]?.startsWith('-> /'))) throw new Error('wrote an absolute link')
+      await job.undo()
+      return JSON.stringify(disk()) === JSON.stringify(before)
+    }
+  )
   await fc.assert(property, { seed, numRuns: RUNS })
   t.true(changes > RUNS, 'the results also had files that were applied')
 })

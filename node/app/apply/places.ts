@@ -1,4 +1,5 @@
 /** Maps the names in a member's result to the paths at which the local run would have written them. */
+import type { Stats } from 'node:fs'
 import { join } from 'node:path'
 import { NOTES } from '../../files/transfer/result-notes.ts'
 import { namesIn, statOf } from '../../files/tree/disk.ts'
@@ -43,4 +44,26 @@ function numberedName(area: string, places: Places, workingDir: string): string 
 export function localPathOf(name: string, places: Places, { workingDir }: JobRecord): string {
   const [top = '', ...rest] = name.split('/')
   return join(places.get(top) ?? join(workingDir, top), ...rest)
+}
+
+export interface Entry {
+  /** In the result. */
+  name: string
+  /** Where the local run would have written it. */
+  path: string
+  from: string
+  info: Stats | undefined
+}
+
+/** The files, links and empty directories of a member's result. */
+export function* entriesOf(folder: string, record: JobRecord): Generator<Entry> {
+  const places = placesOf(folder, record)
+  const names = [...places.keys()]
+  for (const name of names) {
+    const from = join(folder, name)
+    const info = statOf(from)
+    const children = info?.isDirectory() === true ? namesIn(from) : []
+    for (const child of children) names.push(`${name}/${child}`)
+    if (children.length === 0) yield { name, path: localPathOf(name, places, record), from, info }
+  }
 }

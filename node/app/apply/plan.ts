@@ -1,11 +1,12 @@
 /** Decides what happens to each file of a result. No IO: `survey.ts` gathers the facts. */
-import { basename, dirname, relative, resolve } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf } from './databases.ts'
-import { type EntryType, isExecutable, parentsOf, targetIn } from '../../files/tree/disk.ts'
-import { fold, type ProtectedReason, Protection, type Surroundings } from './protection.ts'
+import { type EntryType, parentsOf, targetIn } from '../../files/tree/disk.ts'
+import { isCode, isInCache, isLoadedCode, isLoadedSetting } from './loading.ts'
+import { type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
-/** A file, a link or an empty directory of a member's result. */
+/** A file, a link or an empty directory of a member's result. What the job has deleted has no `version` or `from`. */
 export interface Returned {
   /** Where the local run would have written it. */
   path: string
@@ -25,10 +26,11 @@ export interface Local {
   stamp: string
   /** Whether it has changed since the submission. */
   isChanged: boolean
-  /** Whether a submission uploads it without `--include`. */
-  isSource: boolean
-  /** Whether `--include` sent it with this job. */
-  isIncluded: boolean
+  /** Its version in the job's upload, or empty if that is unknown. Undefined if the job did not get it. */
+  sentVersion: string | undefined
+  isTracked: boolean
+  /** Whether an earlier apply has written this version. */
+  isReturned: boolean
   isEmpty: boolean
   /** Whether it is the main file of an SQLite database. */
   isDatabase: boolean
@@ -41,10 +43,23 @@ export interface Facts extends Surroundings {
   local: ReadonlyMap<string, Local>
   /** Questions that concern every file. */
   doubts: readonly Doubt[]
+  tmp: string
+  /** The directories in which the user works or has code. */
+  codeFolders: ReadonlySet<string>
+  /** The user's earlier answers for these providers. */
+  approvals: readonly Approval[]
+  /** The files that unfinished work reads from this disk. */
+  pinned: ReadonlySet<string>
+}
+
+/** A yes to a question, for a path and all below it. */
+export interface Approval {
+  question: Question
+  path: string
 }
 
 export type Doubt = 'stranger' | 'incomplete'
-export type Question = Doubt | 'source' | 'unsent' | 'code' | 'executable' | 'link' | 'hidden' | 'outside'
+export type Question = Doubt | 'source' | 'unsent' | 'code' | 'link' | 'hidden' | 'outside'
 
 export type KeepReason =
   | ProtectedReason
@@ -52,6 +67,7 @@ export type KeepReason =
   | 'conflict'
   | 'database'
   | 'open'
+  | 'pinned'
   | 'through-link'
   | 'other-type'
   | 'other-owner'
@@ -63,27 +79,28 @@ export interface Decision extends Returned {
   /** `same`: this machine has it already. `keep`: what is here stays, and the file stays in the result. */
   action: 'add' | 'replace' | 'delete' | 'same' | 'keep'
   reason?: KeepReason
+  /** With `same`: whether it gets the time that it has in the result. */
+  isTouched?: true
   /** With the reason `failed`: the system's error. */
   error?: string
   /** What the user must agree to before it is written. */
   questions: Question[]
+  /** Outside the project: the directory for which a yes is remembered, since each run may name its files anew. */
+  place?: string
   local: Local | undefined
 }
-
-/** Files that an interpreter, a build tool, an installer or a coding agent runs or obeys. */
-const CODE_EXTENSION =
-  /\.(py[cdiwxz]?|ipynb|(ba|z|k|c|fi)?sh|command|ps1|bat|cmd|[cm]?[jt]sx?|rb|pl|php|lua|r|jl|go|rs|java|jar|scala|swift|c|cc|cpp|cuh?|h|hpp|so|dylib|dll|exe|whl|egg|mk|cmake|smk|nf|nix|sbatch|slurm|desktop)$/
-const CODE_NAME =
-  /^((gnu)?makefile|justfile|snakefile|dockerfile|pipfile|head|cmakelists\.txt|(pyproject|uv|pixi|cargo|mise)\.toml|(uv|poetry|pixi)\.lock|setup\.cfg|(tox|pytest)\.ini|package\.json|(dvc|environment|taskfile|(docker-)?compose)\.ya?ml|requirements.*\.txt|(agents|claude)\.md)$/
 
 /** Returns one decision for each path. */
 export function planApply(facts: Facts): Decision[] {
   const protection = new Protection(facts)
   const byPath = Map.groupBy(facts.returned, ({ path }) => path)
-  const parents = new Set(facts.returned.flatMap(({ path }) => parentsOf(path)))
+  const parents = new Set(facts.returned.flatMap((file) => (isDeletion(file) ? [] : parentsOf(file.path))))
+  const approved = new Set(facts.approvals.map(({ question, path }) => `${question} ${path}`))
+  const isApproved = (question: Question, path: string): boolean =>
+    approved.size > 0 && [...parentsOf(path), path].some((step) => approved.has(`${question} ${step}`))
   const isConflict = ({ path, type, version }: Returned): boolean =>
     byPath.get(path)?.some((other) => other.version !== version) === true ||
-    (type !== 'folder' && parents.has(path)) ||
+    ((type !== 'folder' || version === '') && parents.has(path)) ||
     parentsOf(path).some((parent) => byPath.get(parent)?.some((other) => other.type !== 'folder'))
 
   const plan = [...byPath.values()]
@@ -93,12 +110,27 @@ export function planApply(facts: Facts): Decision[] {
       const decision = { ...file, local, questions: [] }
       if (isConflict(file)) return { ...decision, action: 'keep', reason: 'conflict' }
       if (file.type === 'other') return { ...decision, action: 'keep', reason: 'unsafe' }
-      if (local?.version === file.version) return { ...decision, action: 'same' }
+      if (local?.version === file.version) {
+        const mayTouch = facts.doubts.length === 0 && protectedReason(file, protection) === undefined
+        return { ...decision, action: 'same', ...(mayTouch && { isTouched: true }) }
+      }
+      // The job has only touched what the user has edited.
+      if (local?.sentVersion === file.version && !isDeletion(file)) return { ...decision, action: 'same' }
       const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
       if (reason !== undefined) return { ...decision, action: 'keep', reason }
-      return { ...decision, action: local === undefined ? 'add' : 'replace', questions: questionsOf(file, facts) }
+      const open = questionsOf(file, facts, byPath).filter((question) => !isApproved(question, file.path))
+      return {
+        ...decision,
+        action: isDeletion(file) ? 'delete' : local === undefined ? 'add' : 'replace',
+        questions: [...facts.doubts, ...open],
+        ...(open.includes('outside') && { place: placeOf(file.path, facts) })
+      }
     })
   return withWholeDatabases(plan, facts.local)
+}
+
+function isDeletion({ from }: Returned): boolean {
+  return from === ''
 }
 
 export function isWrite({ action }: Pick<Decision, 'action'>): boolean {
@@ -133,7 +165,8 @@ function protectedReason({ path, version }: Returned, protection: Protection): P
   return protection.reasonFor(path) ?? protection.reasonForLink(path) ?? targetReason
 }
 
-function obstacleOf({ path, type }: Returned, facts: Facts): KeepReason | undefined {
+function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
+  const { path, type } = file
   const above = parentsOf(path).flatMap((parent) => facts.local.get(parent) ?? [])
   const local = facts.local.get(path)
   if (above.some((parent) => parent.type === 'link')) return 'through-link'
@@ -141,23 +174,60 @@ function obstacleOf({ path, type }: Returned, facts: Facts): KeepReason | undefi
   if (above.some((parent) => parent.isForeign) || local?.isForeign === true) return 'other-owner'
   if (local === undefined) return undefined
   if (local.type === 'link' && type !== 'link') return 'through-link'
-  if (type === 'folder' || local.type === 'folder' || local.type === 'other') return 'other-type'
-  return local.isChanged ? 'changed' : undefined
+  const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
+  if (isOtherType && !isDeletion(file)) return 'other-type'
+  if (local.isChanged) return 'changed'
+  return facts.pinned.has(path) ? 'pinned' : undefined
 }
 
-function questionsOf({ path, type, mode }: Returned, { project, local, doubts }: Facts): Question[] {
-  const name = fold(basename(path))
-  const replaced = local.get(path)
-  // The local run might have added to such a file, but the job began an empty one.
-  const isUnsent = replaced?.type === 'file' && !replaced.isSource && !replaced.isIncluded && !replaced.isEmpty
+function questionsOf(file: Returned, facts: Facts, byPath: ReadonlyMap<string, unknown>): Question[] {
+  const { path, type } = file
+  const { project, codeFolders } = facts
+  const replaced = type === 'folder' ? undefined : facts.local.get(path)
+  const isSent = replaced?.sentVersion !== undefined
+  const isHers =
+    replaced !== undefined && (replaced.isTracked || (!replaced.isReturned && !isInCache(path.slice(project.length))))
+  const isLoadable = type !== 'folder' && !isDeletion(file)
   const applies: Array<[Question, boolean]> = [
     ['outside', !isWithin(path, project)],
-    ['source', replaced?.isSource === true],
-    ['unsent', isUnsent],
-    ['code', type !== 'folder' && (CODE_EXTENSION.test(name) || CODE_NAME.test(name))],
-    ['executable', type === 'file' && isExecutable(mode)],
-    ['link', type === 'link'],
-    ['hidden', /(^|\/)\.(?!\.\/)/.test(relative(project, path))]
+    ['source', isHers && (isSent || replaced.isTracked)],
+    // The local run might have added to such a file, but the job began an empty one.
+    ['unsent', isHers && !isSent && !replaced.isEmpty && !isRunLink(path, replaced, codeFolders)],
+    ['code', isLoadable && isLoadedCode(path, codeFolders)],
+    ['link', leadsToHers(file, facts, byPath)],
+    ['hidden', isLoadable && isLoadedSetting(path, codeFolders)]
   ]
-  return [...doubts, ...applies.flatMap(([question, isAsked]) => (isAsked ? [question] : []))]
+  return applies.flatMap(([question, isAsked]) => (isAsked ? [question] : []))
+}
+
+/** Such as `wandb/latest-run`, which each run replaces. */
+function isRunLink(path: string, { version }: Local, codeFolders: ReadonlySet<string>): boolean {
+  const target = targetIn(version)
+  const folder = dirname(path)
+  return target !== undefined && !codeFolders.has(folder) && isWithin(resolve(folder, target), folder)
+}
+
+/** A link could make the next local run write to the user's file, or give returned code a name that is imported. */
+function leadsToHers({ path, version }: Returned, facts: Facts, byPath: ReadonlyMap<string, unknown>): boolean {
+  const text = targetIn(version)
+  if (text === undefined) return false
+  const target = resolve(dirname(path), text)
+  const local = facts.local.get(target)
+  if (local?.type === 'folder' && facts.codeFolders.has(target)) return true
+  if (local !== undefined && local.type !== 'folder' && !local.isReturned && !byPath.has(target)) return true
+  if (!facts.codeFolders.has(dirname(path))) return false
+  return facts.returned.some((other) => dirname(other.path) === target && isCode(other.path))
+}
+
+/** The innermost directory of a path that exists here, but never all of the home or of `/tmp`. */
+function placeOf(path: string, { local, project, home, tmp }: Facts): string {
+  const steps = [...parentsOf(path), path].filter((step) => ![project, home, tmp].some((own) => isWithin(own, step)))
+  return steps.findLast((step) => local.get(step)?.type === 'folder') ?? steps[0] ?? path
+}
+
+/** What a yes for this file also allows in later results of the same providers. */
+export function approvalsOf({ path, place = path, questions }: Decision): Approval[] {
+  return questions
+    .filter((question) => question !== 'stranger' && question !== 'incomplete')
+    .map((question) => ({ question, path: question === 'outside' ? place : path }))
 }

@@ -3,16 +3,19 @@
  * may choose where this machine writes, so the records lie where a confined node cannot reach them.
  */
 import { hash } from 'node:crypto'
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { cliFilePath } from '../../core/config/root-settings.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
+import { statOf } from '../../files/tree/disk.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 
 /** A short job, such as an evaluation, must not hide the training before it. */
 const MAX_RECENT_JOBS = 5
+const MAX_PACKING_MS = 10 * 60_000
 
 const JobId = z.string().regex(/^[\w-]+$/)
 const RealPath = z.string().startsWith('/')
@@ -31,11 +34,17 @@ const RecordSchema = z.object({
   output: RealPath,
   /** The variable PATH, which may be another when the result is applied. */
   searchPath: z.string(),
-  /** The paths and patterns of `--include`. */
-  included: z.array(RealPath).optional(),
+  /** The root of its git repository, if that is not `project`. */
+  root: RealPath.optional(),
+  /** As `branchOf` gives it. */
+  branch: z.string().optional(),
+  /** Who could get the job, and so may get its files again. */
+  audience: z.object({ host: z.string(), network: z.string(), names: z.array(z.string()) }).optional(),
   isInPlace: z.boolean(),
-  /** Whether the project has got all of its files from the result, or the user has undone that. */
-  isSettled: z.boolean().optional(),
+  /** Set until a result that is applied without `swarm job apply` has been applied, or left apart. */
+  pending: z.object({ isYes: z.boolean(), isStrict: z.boolean() }).optional(),
+  /** When the result was last applied, undone or left apart. */
+  settledAt: z.number().optional(),
   /** The host of `--on`, or empty. */
   host: z.string()
 })
@@ -46,16 +55,43 @@ export function recordsFolder(dataDir: string): string {
   return cliFilePath(dataDir, 'submissions')
 }
 
-export async function writeRecord(dataDir: string, record: JobRecord): Promise<void> {
-  await makeFolder(recordsFolder(dataDir), 0o700)
-  await replaceFile(recordFile(dataDir, record.job), JSON.stringify(record))
-  const jobs = [record.job, ...recentJobs(dataDir, record.project)].slice(0, MAX_RECENT_JOBS)
-  await replaceFile(projectFile(dataDir, record.project), JSON.stringify(jobs), { isDurable: false })
+/** A file or directory that belongs to one project. */
+export function projectPath(dataDir: string, kind: string, project: string): string {
+  return join(recordsFolder(dataDir), `${kind}-${hash('sha256', project).slice(0, 32)}`)
 }
 
-/** Never rejects, since this only decides about a warning. */
+export function rootOf({ root, project }: JobRecord): string {
+  return root ?? project
+}
+
+export async function writeRecord(dataDir: string, record: JobRecord): Promise<void> {
+  await saveRecord(dataDir, record)
+  const jobs = [record.job, ...recentJobs(dataDir, record.project)].slice(0, MAX_RECENT_JOBS)
+  await replaceFile(recentFile(dataDir, record.project), JSON.stringify(jobs), { isDurable: false })
+}
+
 export async function markSettled(dataDir: string, record: JobRecord): Promise<void> {
-  await replaceFile(recordFile(dataDir, record.job), JSON.stringify({ ...record, isSettled: true })).catch(() => {})
+  await saveRecord(dataDir, { ...record, pending: undefined, settledAt: Date.now() })
+}
+
+async function saveRecord(dataDir: string, record: JobRecord): Promise<void> {
+  // A file for each job needs no lock, although a sweep may submit many at once.
+  const open = projectPath(dataDir, 'open', rootOf(record))
+  await makeFolder(open, 0o700)
+  await replaceFile(recordFile(dataDir, record.job), JSON.stringify(record))
+  if (record.pending !== undefined || record.settledAt !== undefined) await replaceFile(join(open, record.job), '')
+}
+
+/** A project's pending jobs, and the settled ones that overlapped with them, the oldest first. Forgets the others. */
+export function openRecords(dataDir: string, root: string): JobRecord[] {
+  const open = projectPath(dataDir, 'open', root)
+  const jobs = statOf(open) === undefined ? [] : readdirSync(open)
+  const records = jobs.flatMap((job) => readRecord(dataDir, job) ?? []).sort((a, b) => a.submittedAt - b.submittedAt)
+  // A command that is still packing has no record yet.
+  const since = Math.min(records.find(({ pending }) => pending)?.submittedAt ?? Infinity, Date.now() - MAX_PACKING_MS)
+  const isOver = ({ settledAt = Infinity }: JobRecord): boolean => settledAt < since
+  for (const { job } of records.filter(isOver)) rmSync(join(open, job), { force: true })
+  return records.filter((record) => !isOver(record))
 }
 
 /** Undefined if there is none, or if it is damaged. */
@@ -76,14 +112,14 @@ export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): st
   return `swarm ${host === '' || host.startsWith('@') ? '' : `--on ${host} `}job apply ${job}`
 }
 
-function recentJobs(dataDir: string, project: string): string[] {
-  return z.array(JobId).safeParse(readJsonSync(projectFile(dataDir, project))).data ?? []
+export function recentJobs(dataDir: string, project: string): string[] {
+  return z.array(JobId).safeParse(readJsonSync(recentFile(dataDir, project))).data ?? []
 }
 
 function recordFile(dataDir: string, job: string): string {
   return join(recordsFolder(dataDir), `${JobId.parse(job)}.json`)
 }
 
-function projectFile(dataDir: string, project: string): string {
-  return join(recordsFolder(dataDir), `project-${hash('sha256', project).slice(0, 32)}.json`)
+function recentFile(dataDir: string, project: string): string {
+  return `${projectPath(dataDir, 'project', project)}.json`
 }

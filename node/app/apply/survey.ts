@@ -1,15 +1,16 @@
 /** Gathers the facts for a plan: what the members returned, and what this machine has in its place. */
 import type { Stats } from 'node:fs'
-import { basename, delimiter, dirname, join, matchesGlob, relative, resolve } from 'node:path'
+import { basename, delimiter, dirname, join, relative, resolve } from 'node:path'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { cacheFolder } from '../../core/disk/user-folders.ts'
 import { INSTALLED_IN } from '../../core/installation.ts'
-import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
+import { TrackedFiles } from '../../files/archive/git-repository.ts'
 import { targetProblem } from '../../files/archive/names.ts'
-import { selectEntries } from '../../files/archive/select.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
+import { readDeleted } from '../../files/transfer/result-notes.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { type Baseline, isAsSent, readBaseline } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
   linkVersion,
@@ -18,16 +19,19 @@ import {
   stampOf,
   startsWith,
   statOf,
+  targetIn,
   targetOf,
   typeOf,
   versionOf
 } from '../../files/tree/disk.ts'
 import { Journal } from './journal.ts'
 import { LargeFiles } from './large-files.ts'
-import { localPathOf, type Places, placesOf } from './places.ts'
+import { readApprovals, readWritten, type Written } from './ledger.ts'
+import { isCode } from './loading.ts'
+import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
 import type { Doubt, Facts, Local, Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
-import type { JobRecord } from './record.ts'
+import { type JobRecord, rootOf } from './record.ts'
 
 export interface ResultToApply {
   dataDir: string
@@ -35,15 +39,27 @@ export interface ResultToApply {
   /** The real path of each member's result. */
   folders: readonly string[]
   doubts: readonly Doubt[]
+  /** The peers that have run the job. */
+  providers: readonly string[]
+  /** Whether the user has named this job, so that it may replace what other jobs have returned meanwhile. */
+  isRequested: boolean
+  /** Of some files, finds those that unfinished work reads from this disk. */
+  findPinned: (paths: string[]) => Promise<string[]>
   env: NodeJS.ProcessEnv
   signal?: AbortSignal | undefined
 }
 
 export async function survey(result: ResultToApply): Promise<Facts> {
   const { dataDir, record, folders, doubts, env } = result
+  const baseline = readBaseline(dataDir, record.job)
+  const written = readWritten(dataDir, rootOf(record))
   const returned: Returned[] = []
-  for (const folder of folders) for (const file of await returnedIn(folder, result)) returned.push(file)
-  const local = await localEntries(returned, result)
+  for (const folder of folders) {
+    for (const file of await returnedIn(folder, result)) returned.push(file)
+    for (const file of await deletedIn(folder, record, baseline)) returned.push(file)
+  }
+  const local = await localEntries(returned, result, baseline, written)
+  const existing = returned.flatMap(({ path }) => (local.get(path)?.type === 'file' ? path : []))
   const searchPath = [record.searchPath, env['PATH'] ?? '']
     .flatMap((variable) => variable.split(delimiter))
     // These mean whichever directory the user is in.
@@ -56,9 +72,13 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     searchPath: await realPathsOf(searchPath),
     swarmFolders: [...(await realPathsOf(ownFolders)), record.output, ...folders],
     markers: markersOf(returned, local),
-    returned,
+    returned: await datedBeforeEdits(returned, record, baseline),
     local,
-    doubts
+    doubts,
+    tmp: record.tmp,
+    codeFolders: codeFoldersOf(local, record, written),
+    approvals: readApprovals(dataDir, record, result.providers),
+    pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing))
   }
 }
 
@@ -70,24 +90,18 @@ async function returnedIn(folder: string, { dataDir, record, signal }: ResultToA
   const large = new LargeFiles(dataDir)
   const places = placesOf(folder, record)
   const returned: Returned[] = []
-  const names = [...places.keys()]
   const pause = pacer()
-  for (const name of names) {
+  for (const { name, path, from, info } of entriesOf(folder, record)) {
     await pause()
     signal?.throwIfAborted()
-    const from = join(folder, name)
-    const info = statOf(from)
-    const children = info?.isDirectory() === true ? namesIn(from) : []
-    for (const child of children) names.push(`${name}/${child}`)
-    if (children.length > 0) continue
     const moved = info?.isSymbolicLink() === true ? large.movedFrom(from) : undefined
     if (moved !== undefined) {
-      returned.push({ ...moved, path: localPathOf(name, places, record), type: 'file' })
+      returned.push({ ...moved, path, type: 'file' })
       continue
     }
     const version = await returnedVersion(from, name, places, record).catch(() => '')
     returned.push({
-      path: localPathOf(name, places, record),
+      path,
       from,
       type: info === undefined || version === '' ? 'other' : typeOf(info),
       version,
@@ -96,6 +110,39 @@ async function returnedIn(folder: string, { dataDir, record, signal }: ResultToA
     })
   }
   return returned
+}
+
+/** A job can delete only what it has got. */
+async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Baseline): Promise<Returned[]> {
+  return (await readDeleted(folder)).flatMap((name) => {
+    const path = resolve(workingDir, name)
+    const info = baseline.has(path) ? statOf(path) : undefined
+    return info === undefined ? [] : { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
+  })
+}
+
+/**
+ * The job has not seen what the user edited while it waited or ran. Its files must be older than that edit, in their
+ * own order, or `make` would take them for current.
+ */
+async function datedBeforeEdits(returned: Returned[], record: JobRecord, baseline: Baseline): Promise<Returned[]> {
+  const { submittedAt } = record
+  const newestAt = returned.reduce((newest, { mtimeMs }) => Math.max(newest, mtimeMs), submittedAt)
+  if (newestAt === submittedAt) return returned
+  const paths = new Set(returned.map(({ path }) => path))
+  let editedAt = Infinity
+  const pause = pacer()
+  for (const path of baseline.keys()) {
+    await pause()
+    const info = paths.has(path) ? undefined : statOf(path)
+    if (info?.isFile() === true && info.mtimeMs > submittedAt) editedAt = Math.min(editedAt, info.mtimeMs)
+  }
+  if (editedAt > newestAt) return returned
+  const scale = (editedAt - submittedAt) / (newestAt - submittedAt) / 2
+  return returned.map((file) => ({
+    ...file,
+    mtimeMs: Math.min(file.mtimeMs, submittedAt + (file.mtimeMs - submittedAt) * scale)
+  }))
 }
 
 /** Empty for a link that leaves the result. A link between two of its areas gets another target. */
@@ -108,23 +155,32 @@ async function returnedVersion(from: string, name: string, places: Places, recor
   return linkVersion(resolve(parent, target) === resolve(localTarget) ? target : relative(parent, localTarget) || '.')
 }
 
-async function localEntries(returned: readonly Returned[], result: ResultToApply): Promise<Map<string, Local>> {
-  const { dataDir, record, signal } = result
+async function localEntries(
+  returned: readonly Returned[],
+  { dataDir, record, isRequested, signal }: ResultToApply,
+  baseline: Baseline,
+  written: ReadonlyMap<string, Written>
+): Promise<Map<string, Local>> {
   const journal = new Journal(dataDir, record.job)
+  const tracked = new TrackedFiles(record.project)
   const local = new Map<string, Local>()
-  let sources: Promise<(path: string) => boolean> | undefined
   const describe = async (path: string, info: Stats): Promise<Local> => {
-    const version = await versionOf(path, info).catch(() => 'unreadable')
-    // Unlike the modification time, the ctime also shows that a file was moved here. But saving and restoring a file
-    // change it too.
-    const isChanged = info.ctimeMs > record.submittedAt && journal.changeAt(path)?.before !== version
+    const stamp = stampOf(info)
+    const [sent, own] = [baseline.get(path), written.get(path)]
+    const version = own?.stamp === stamp ? own.version : await versionOf(path, info).catch(() => 'unreadable')
+    const isReturned = own?.version === version || own?.earlier === version
+    // Of a file that the job did not get, only the ctime is known. It also shows that a file was moved here.
+    const isAsSubmitted = sent === undefined ? info.ctimeMs <= record.submittedAt : isAsSent(sent, info, version)
+    const isRestored = journal.changeAt(path)?.before === version
+    const isFile = !info.isDirectory()
     return {
       type: version === 'unreadable' ? 'other' : typeOf(info),
       version,
-      stamp: stampOf(info),
-      isChanged,
-      isSource: !info.isDirectory() && (await (sources ??= sourceTest(record.project)))(path),
-      isIncluded: (record.included ?? []).some((pattern) => isIncludedBy(pattern, path)),
+      stamp,
+      isChanged: isFile && !isAsSubmitted && !isRestored && !(isReturned && isRequested),
+      sentVersion: sent && (sent.version ?? ''),
+      isTracked: isFile && isWithin(path, record.project) && (await tracked.has(relative(record.project, path))),
+      isReturned,
       isEmpty: info.size === 0,
       isDatabase: info.isFile() && startsWith(path, DATABASE_HEADER),
       isForeign: isInSharedFolder(path, record) && info.uid !== process.getuid?.()
@@ -138,8 +194,10 @@ async function localEntries(returned: readonly Returned[], result: ResultToApply
       if (local.get(step)?.type !== 'folder') break
     }
   }
-  for (const { path } of returned) {
+  for (const { path, version } of returned) {
     await addWithParents(path)
+    const target = targetIn(version)
+    if (target !== undefined) await addWithParents(resolve(dirname(path), target))
     const database = databasePathOf(path)
     if (database !== path) await addWithParents(database)
     if (local.get(database)?.isDatabase === true) for (const each of journalsOf(database)) await addWithParents(each)
@@ -147,26 +205,29 @@ async function localEntries(returned: readonly Returned[], result: ResultToApply
   return local
 }
 
-function isIncludedBy(pattern: string, path: string): boolean {
-  if (!pattern.includes('*')) return isWithin(path, pattern)
-  return [...parentsOf(path), path].some((step) => matchesGlob(step, pattern))
+function codeFoldersOf(
+  local: ReadonlyMap<string, Local>,
+  { project, workingDir }: JobRecord,
+  written: ReadonlyMap<string, Written>
+): Set<string> {
+  const hasHerCode = (folder: string): boolean => {
+    try {
+      return namesIn(folder).some((name) => isCode(name) && !written.has(join(folder, name)))
+    } catch {
+      return true
+    }
+  }
+  const others = [...local].flatMap(([path, { type }]) =>
+    type === 'folder' && !isWithin(workingDir, path) && !basename(path).startsWith('.') ? path : []
+  )
+  const working = [...parentsOf(workingDir), workingDir].filter((folder) => isWithin(folder, project))
+  return new Set([...working, ...others.filter(hasHerCode)])
 }
 
 function isInSharedFolder(path: string, { project, home, tmp }: JobRecord): boolean {
   const isNear = (own: string): boolean =>
     isWithin(own, path) || (own !== tmp && isWithin(own, tmp) && isWithin(path, own))
   return isWithin(path, tmp) && path !== tmp && !isNear(project) && !isNear(home)
-}
-
-/** If the project cannot be listed, every file of it counts as source. */
-async function sourceTest(project: string): Promise<(path: string) => boolean> {
-  try {
-    const { entries } = await selectEntries(project, { maxEntries: ARCHIVE_LIMITS.maxEntries, isListing: true })
-    const uploaded = new Set(entries.map(({ path }) => fold(join(project, path))))
-    return (path) => uploaded.has(fold(path))
-  } catch {
-    return (path) => isWithin(path, project)
-  }
 }
 
 function markersOf(returned: readonly Returned[], local: ReadonlyMap<string, Local>): string[] {

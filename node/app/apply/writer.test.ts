@@ -161,7 +161,7 @@ test('modes follow the umask, and directories keep their times', async (t) => {
   // A worker thread cannot change its umask.
   const code = `process.umask(0o002)
     const { applyResult } = await import(${JSON.stringify(new URL('apply.ts', import.meta.url).href)})
-    await applyResult({ ...JSON.parse(process.argv[1]), doubts: [], env: {}, confirm: async () => true })`
+    await applyResult({ ...JSON.parse(process.argv[1]), doubts: [], providers: [], env: {}, findPinned: async () => [], confirm: async () => true })`
   const options = JSON.stringify({ dataDir: machine.dataDir, record: job.record, folders: job.folders })
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', code, options])
   t.is(status, 0, String(stderr))

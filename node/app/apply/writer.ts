@@ -1,6 +1,6 @@
 /** Carries out a plan, and undoes it. */
 import fs from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { hasLinkAbove, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
 import { removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
@@ -152,11 +152,11 @@ async function finishUnchanged(
   large: LargeFiles
 ): Promise<void> {
   const project = journal.submission?.project
-  for (const { path, from, action, type, local, version, mode, mtimeMs } of plan) {
+  for (const { path, from, action, type, local, version, mode, mtimeMs, isTouched } of plan) {
     const info = action === 'same' && type === 'file' ? statOf(path) : undefined
     if (info === undefined || local?.version !== version || stampOf(info) !== local.stamp || hasLinkAbove(path))
       continue
-    const isOwn = project !== undefined && isWithin(path, project) && !isWithin(path, join(project, '.git'))
+    const isOwn = isTouched === true && project !== undefined && isWithin(path, project)
     const isApplied = journal.changeAt(path)?.isUndone === false
     const time = times.get(mtimeMs) ?? info.mtimeMs
     if (isOwn && !isApplied && !local.isChanged && Math.abs(time - info.mtimeMs) > 0.002) setTime(path, time)

@@ -59,6 +59,8 @@ export async function runTask(tool: Tool, invocation: Invocation<RunFileFlags>):
     {
       label,
       isConverted: true,
+      // Only Slurm shares the directory from which a task was submitted.
+      keepsApart: tool !== 'Slurm',
       typedCommand: args.length === 0 ? [file] : [file, '--', ...args],
       variables: parts.env,
       secretFiles: tool === 'Slurm' ? [] : [resolve(file)],

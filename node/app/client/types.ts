@@ -5715,6 +5715,15 @@ export interface Operations {
         | undefined
     }
   }
+  /** List the local paths that unfinished work reads, and that must not change */
+  'GET /v1/data/pinned': {
+    answer: {
+      pinned: Array<{
+        path: string
+        except: Array<string>
+      }>
+    }
+  }
   /** Check files against the rules of datasets before you send them into a running job or to another node */
   'POST /v1/data/admit': {
     body: {

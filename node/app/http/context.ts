@@ -9,6 +9,7 @@ import type { Steps } from '../../workloads/pipelines/steps.ts'
 import type { Studies } from '../../workloads/studies/studies.ts'
 import type { ConfigRow } from '../../core/config/options.ts'
 import type { NodeDashboard } from '../dashboard/dashboard.ts'
+import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { Uploads } from '../../files/uploads.ts'
 import type { Dashboards } from './dashboards.ts'
 import type { WorkloadHold } from './workload-hold.ts'
@@ -32,6 +33,8 @@ export interface ApiContext {
   hold?: Pick<WorkloadHold, 'check'>
   /** The damaged workloads that have been found so far. */
   damaged?: () => Promise<Array<{ message: string }>>
+  /** The datasets that unfinished workloads have pinned. */
+  pinnedData?: () => Promise<RequestedData[]>
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'keep' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   /** Pipelines. */

@@ -399,6 +399,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'DELETE /v1/uploads/:upload': ['Discard an upload', acknowledgement('removed')],
     'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', RunningSchema, 201],
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
+    'GET /v1/data/pinned': [
+      'List the local paths that unfinished work reads, and that must not change',
+      z.object({ pinned: z.array(z.object({ path: z.string(), except: z.array(z.string()) })) })
+    ],
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [
       'Check files against the rules of datasets before you send them into a running job or to another node',

@@ -78,11 +78,13 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
   const damaged = async () => [...(await services.damaged()), ...[studies, maps, steps].flatMap((m) => m.damage.all)]
+  const pinnedData = async () =>
+    (await Promise.all([studies, maps, steps, services].map(async (manager) => await manager.pinnedData()))).flat()
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
   // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
   let loadingApi: ReturnType<typeof makeApi> | undefined
   const api = async (): ReturnType<typeof makeApi> =>
-    await (loadingApi ??= makeApi({ ...parts, deputy, deputyHost, hold, damaged }, version))
+    await (loadingApi ??= makeApi({ ...parts, deputy, deputyHost, hold, damaged, pinnedData }, version))
   // Normally the node runs from a private copy of its code, which `COPY` or the variable `GIVEN_COPY` names. Without
   // one, load the API now, since the installed files could be replaced before the first request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()

@@ -50,7 +50,7 @@ export interface RequestedData extends Placement {
 }
 
 /** Stored with the job, so that the dataset can be reopened after a restart. */
-export interface JobData extends Dataset {
+export interface JobData extends Dataset, Pick<Placement, 'except'> {
   /** Its local path, or its hub address including the commit. */
   root: string
   /** The job's copy of the files, from which they are served. */
@@ -147,7 +147,7 @@ export class OwnSets {
         root,
         manifest,
         sizeBytes: sealed.sizeBytes,
-        ...omitUndefined({ hub, keptBy, endpoint, copy })
+        ...omitUndefined({ hub, keptBy, endpoint, copy, except: dataset.except })
       })
     }
     return sets

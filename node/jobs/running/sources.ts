@@ -1,4 +1,4 @@
-/** What a node's jobs still read from servers, or write to them. */
+/** What a node's jobs still read from servers and from its disk, or write to servers. */
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import { unlessMissing } from '../../core/disk/missing.ts'
 import { imageNameText, parsePinnedAddress } from '../../files/images/name.ts'
@@ -17,7 +17,7 @@ export async function sourcesInUse(views: readonly JobView[], files: JobFiles, w
     const uploadTo = upload?.problem === undefined ? undefined : upload
     if (phase !== JobPhase.ended) {
       const name = parsePinnedAddress(image?.root ?? '')
-      const sets = data.map(({ root, hub }) => ({ path: root, hub }))
+      const sets = data.map(({ root, hub, copy, except }) => ({ path: root, hub, copy, except }))
       sources.push({ data: sets, image: name && imageNameText(name), uploadTo })
     } else if (mayGetFiles === true && wallMs < endedAt + MAX_RETENTION_MS) sources.push({ uploadTo })
   }

@@ -6,6 +6,7 @@
 import { rmSync } from 'node:fs'
 import { readdir, readFile, rename, rm, rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import type { RequestedData } from '../../files/data/own-sets.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import type { PackedArchive, PackOptions } from '../../files/archive/pack.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
@@ -59,6 +60,10 @@ export class WorkloadFolder<State> extends StateFile<State> {
     const used = new Set(copiesIn([await this.rollback.read(), await this.read()]))
     for (const name of await readdir(this.copiesDir))
       if (!used.has(name)) await rm(join(this.copiesDir, name), { recursive: true, force: true })
+  }
+
+  async datasets(): Promise<RequestedData[]> {
+    return datasetsIn(await this.read())
   }
 
   override async read(): Promise<State | undefined> {
@@ -145,5 +150,12 @@ function copiesIn(state: unknown): string[] {
   if (typeof state !== 'object' || state === null) return []
   return Object.entries(state).flatMap(([key, value]) =>
     (key === 'copy' || key === 'pinDir') && typeof value === 'string' ? basename(value) : copiesIn(value)
+  )
+}
+
+function datasetsIn(state: unknown): RequestedData[] {
+  if (typeof state !== 'object' || state === null) return []
+  return Object.entries(state).flatMap(([key, value]) =>
+    key === 'data' && Array.isArray(value) ? (value as RequestedData[]) : datasetsIn(value)
   )
 }

@@ -12,6 +12,7 @@ import { WorkloadFolder, WORKLOAD_NAME_PATTERN } from './workload-folder.ts'
 import { isStopping, type WorkloadKind } from './errors.ts'
 import type { ProgramJob } from './program-job.ts'
 import { DamageList } from './damage.ts'
+import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 
 export const HUB_PINS_FILE = 'hub-pins.json'
@@ -63,6 +64,13 @@ export abstract class Workloads<E extends Workload, State> {
 
   get(name: string): E | undefined {
     return this.#workloads.get(name)
+  }
+
+  /** The datasets that the unfinished workloads have pinned. */
+  async pinnedData(): Promise<RequestedData[]> {
+    await this.opened()
+    const saved = Array.from(this.#workloads.keys(), async (name) => await this.folder(name).datasets())
+    return (await Promise.all(saved)).flat().filter(({ listing }) => listing !== undefined)
   }
 
   protected folder(name: string): WorkloadFolder<State> {

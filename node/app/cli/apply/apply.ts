@@ -1,19 +1,31 @@
-/** Applies a result and reports on it, for `swarm job apply` and `swarm run --in-place`. */
+/** Applies a result and reports on it, for `swarm job apply`, and unasked when a job has ended. */
+import { join, relative } from 'node:path'
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
-import { readDeleted } from '../../../files/transfer/result-notes.ts'
+import { omitUndefined } from '../../../core/given.ts'
+import { realPathOf } from '../../../files/data/disk-files.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { type Answer, applyResult, isMissed } from '../../apply/apply.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { type Apart, whyApart } from '../../apply/apart.ts'
+import { type Answer, applyResult, isMissed, isStaging } from '../../apply/apply.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { type Decision, isWrite, planApply, type Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord } from '../../apply/record.ts'
 import { survey } from '../../apply/survey.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
-import type { ApiClient } from '../../http/client.ts'
+import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { type LocalResult, localResult } from './result.ts'
-import { printChanges, printDone, printKept, printWhereCommits, printWhereKept, questionLines } from './text.ts'
+import {
+  printApart,
+  printChanges,
+  printDone,
+  printKept,
+  printWhereCommits,
+  printWhereKept,
+  questionLines
+} from './text.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
 
@@ -29,17 +41,21 @@ export interface ApplyRequest {
   /** Whether a flag has answered this question with yes. */
   isAnswered: (question: Question) => boolean
   isDryRun: boolean
+  /** False unless the command is `swarm job apply`. A result may then stay apart. */
+  isRequested: boolean
   /** Aborts when the user presses Ctrl+C. */
   left: AbortSignal
 }
 
 /** `--json` prints this. */
 export interface Applied {
-  /** False if the result is incomplete, or if a file of the project was not applied. */
+  /** False if the result is incomplete, or if a file that the local run would have left was not applied. */
   complete: boolean
   files: Array<Pick<Decision, 'path' | 'from' | 'type' | 'action' | 'reason' | 'error' | 'questions'>>
-  /** The uploaded files that the job deleted, relative to its working directory. They are not deleted here. */
+  /** The uploaded files that the job deleted, relative to its working directory. */
   deleted: string[]
+  /** Set if nothing was applied, which is no failure. */
+  apart?: Apart
 }
 
 /** @throws CliError */
@@ -50,25 +66,46 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
       `${record.job} was submitted from ${record.workingDir}, which is no longer a directory`,
       `move the project back, or copy the files from ${record.output}`
     )
-  const { result, folders, doubts } = await localResult(client, record, view)
-  const files = await decisionsOf(request, { folders, doubts })
+  const { result, ...found } = await localResult(client, record, view)
+  const apart = request.isRequested ? undefined : await whyApart(request.dataDir, record, found.folders)
+  const isWhole = !found.doubts.includes('incomplete')
+  if (apart !== undefined) {
+    printApart((request.terminal ?? output).err, apart, record)
+    return { result, complete: isWhole, files: [], deleted: [], apart }
+  }
+  let answer: Answer = false
+  const confirm = async (asked: readonly Decision[]): Promise<Answer> => (answer = await answerFor(request, asked))
+  const files = (await decisionsOf(request, found, confirm)).filter((file) => !isStaging(file, record))
   if (!isDryRun) printApplied(request, files)
   else if (!output.json) printChanges(output.out, files, record)
-  if (files.every(({ action }) => action === 'same')) output.err.line('nothing to apply')
+  if (request.isRequested && files.every(({ action }) => action === 'same')) output.err.line('nothing to apply')
+  const isWanted = ({ path }: Decision): boolean => answer !== 'project' || isWithin(path, record.project)
   return {
     result,
-    complete: !doubts.includes('incomplete') && !files.some((file) => isMissed(file, record)),
-    files: files.map(({ version: _version, local: _local, mode: _mode, mtimeMs: _mtimeMs, ...file }) => file),
-    deleted: [...new Set((await Promise.all(folders.map(readDeleted))).flat())]
+    complete: isWhole && !files.some((file) => isWanted(file) && isMissed(file, record)),
+    files: files.map(({ path, from, type, action, reason, error, questions }) =>
+      omitUndefined({ path, from, type, action, reason, error, questions })
+    ),
+    deleted: files.flatMap(({ path, from }) => (from === '' ? relative(record.workingDir, path) : []))
   }
 }
 
-async function decisionsOf(request: ApplyRequest, found: Omit<LocalResult, 'result'>): Promise<Decision[]> {
-  const { dataDir, record, env, output, left, isDryRun } = request
-  const result = { ...found, dataDir, record, env, signal: left }
+async function decisionsOf(
+  { client, dataDir, record, env, output, left, isDryRun, isRequested }: ApplyRequest,
+  found: Omit<LocalResult, 'result'>,
+  confirm: (files: readonly Decision[]) => Promise<Answer>
+): Promise<Decision[]> {
+  const findPinned = async (paths: string[]): Promise<string[]> => {
+    // The node of a host has its own copy of each file.
+    const { pinned = [] } = record.host === '' ? await responseJson(client.data.pinned.$get()) : {}
+    const sets = await Promise.all(pinned.map(async (set) => ({ ...set, root: await realPathOf(set.path) })))
+    return paths.filter((path) =>
+      sets.some(({ root, except }) => isWithin(path, root) && !except.some((name) => isWithin(path, join(root, name))))
+    )
+  }
+  const result = { ...found, dataDir, record, env, isRequested, findPinned, signal: left }
   try {
     if (isDryRun) return planApply(await survey(result))
-    const confirm = async (files: readonly Decision[]): Promise<Answer> => await answerFor(request, files)
     return await applyResult({ ...result, confirm, onWait: (pid) => printWait(output.err, pid) })
   } catch (cause) {
     if (!left.aborted && !isDiskFull(cause)) throw cause
@@ -101,12 +138,12 @@ async function answerFor(request: ApplyRequest, files: readonly Decision[]): Pro
 function printApplied({ record, output, terminal = output }: ApplyRequest, files: readonly Decision[]): void {
   const command = applyCommand(record)
   printDone(output.err, files, record)
-  if (files.some(({ action }) => action === 'replace'))
+  if (files.some(({ action }) => action === 'replace' || action === 'delete'))
     output.err.line(output.err.colors.dim(`undo: ${command} --undo`))
   printKept(terminal.err, 'not applied', files, record)
   const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
   if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)
   printWhereCommits(terminal.err, files, record)
   if (!record.isInPlace && files.some(isWrite))
-    output.err.line('the job ran in /work, so absolute paths in its files may not lead here; --in-place avoids that')
+    output.err.line('the job ran in /work, so absolute paths in its files may not lead here')
 }

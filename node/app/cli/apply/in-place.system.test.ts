@@ -92,3 +92,24 @@ test('with --no-in-place, the JSON comes before the summary', async (t) => {
   const { stdout } = await start(['run', '--no-in-place', '--json', '--', 'true'], { cwd: workDir, env, within }).ended
   t.regex(stdout, /^\{"job".*receipts are signed/ms)
 })
+
+test('a result is applied without a flag, unless it is meant to stay apart', async (t) => {
+  const cases: Array<[flags: string[], variables: object, isApplied: boolean]> = [
+    [[], {}, true],
+    [['--no-in-place'], {}, false],
+    [[], { SWARM_IN_PLACE: 'false' }, false],
+    [['--output', '../out'], {}, false],
+    [['--output', '../out', '--in-place'], {}, true]
+  ]
+  for (const [flags, variables, expected] of cases) {
+    const { run, isApplied } = await setUp(t, 'friend')
+    t.like(await run(['--yes', ...flags], variables), { code: 0 })
+    t.is(isApplied(), expected, flags.join(' '))
+  }
+})
+
+test('with --no-strict, a file that was not applied is only reported', async (t) => {
+  const { code, stderr } = await (await setUp(t, 'friend')).run(['--no-strict'])
+  t.is(code, 0)
+  t.regex(stderr, /needs your yes: new\.py/)
+})

@@ -18,6 +18,8 @@ export interface LocalResult {
   result: JobResult
   folders: string[]
   doubts: Doubt[]
+  /** The peers that have run the job, in any attempt. */
+  providers: string[]
 }
 
 /** Downloads the result if it has stayed on its provider, and unpacks it again if it was deleted. */
@@ -37,10 +39,14 @@ export async function localResult(client: ApiClient, record: JobRecord, view: Jo
       `the result of ${record.job} is not in ${record.output}`,
       `see where it is: swarm job result ${record.job}`
     )
+  const { events } = await responseJson(client.jobs[':job'].story.$get({ param: { job: record.job } }))
+  const members = [...view.members, ...earlierMembers(events)]
   const doubts: Doubt[] = []
-  if (await hasStranger(client, view, result)) doubts.push('stranger')
+  // One stranger is enough, since members exchange files, and a restart restores those of earlier members.
+  if (!members.every(isTrusted) || (await hasFormerStranger(client, view, result))) doubts.push('stranger')
   if (missingOutputs(result).length > 0) doubts.push('incomplete')
-  return { result, folders, doubts }
+  const providers = new Set([...members, ...result.providers, ...(result.dropped ?? [])].map(({ peer }) => peer))
+  return { result, folders, doubts, providers: [...providers] }
 }
 
 /**
@@ -55,11 +61,7 @@ async function foldersOf({ providers }: JobResult, { output }: JobRecord): Promi
   return folders.every(isInOutput) ? folders : undefined
 }
 
-/** One stranger is enough, since members exchange files, and a restart restores those of earlier members. */
-async function hasStranger(client: ApiClient, { job, members }: JobView, result: JobResult): Promise<boolean> {
-  if (!members.every(isTrusted)) return true
-  const { events } = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
-  if (!earlierMembers(events).every(isTrusted)) return true
+async function hasFormerStranger(client: ApiClient, { members }: JobView, result: JobResult): Promise<boolean> {
   const former = [...result.providers, ...(result.dropped ?? [])].filter(
     ({ peer }) => !members.some((member) => member.peer === peer)
   )

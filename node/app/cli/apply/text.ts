@@ -3,8 +3,9 @@ import { dirname, join, relative } from 'node:path'
 import { fittingNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
+import type { Apart } from '../../apply/apart.ts'
 import type { Decision, KeepReason, Question } from '../../apply/plan.ts'
-import type { JobRecord } from '../../apply/record.ts'
+import { applyCommand, type JobRecord } from '../../apply/record.ts'
 import type { Undone } from '../../apply/writer.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
@@ -23,6 +24,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   changed: 'it has changed here since the submission',
   database: 'it would not match the other files of its SQLite database',
   open: 'a program here has its SQLite database open',
+  pinned: 'unfinished work still reads it',
   conflict: 'the providers returned different versions',
   'through-link': 'it would be written through a link',
   'other-type': 'one side has a directory where the other has a file',
@@ -35,12 +37,11 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
 const QUESTIONS: Readonly<Record<Question, string>> = {
   stranger: "comes from a stranger's machine",
   incomplete: 'is incomplete',
-  source: 'replaces uploaded files',
+  source: 'replaces or deletes your files',
   unsent: 'replaces unsent files (--include sends them)',
   code: 'writes code',
-  executable: 'writes executables',
-  link: 'writes links',
-  hidden: 'writes hidden files',
+  link: 'links to your files',
+  hidden: 'writes hidden files, which may be settings',
   outside: 'writes outside the project'
 }
 
@@ -88,7 +89,7 @@ export function printChanges(out: Sink, files: readonly Outcome[], record: JobRe
 
 /** One line for each action that was done, such as `added 2 files: a, b`. */
 export function printDone(err: Sink, files: readonly Outcome[], record: JobRecord): void {
-  const verbs = { add: 'added', replace: 'replaced', restore: 'restored', remove: 'removed' }
+  const verbs = { add: 'added', replace: 'replaced', delete: 'deleted', restore: 'restored', remove: 'removed' }
   for (const [action, verb] of Object.entries(verbs)) {
     const paths = files.flatMap((file) => (file.action === action ? file.path : []))
     if (paths.length > 0) err.line(`${verb} ${count(paths.length, 'file')}: ${listOf(paths, record)}`)
@@ -116,4 +117,13 @@ export function printWhereCommits(err: Sink, files: readonly Decision[], { proje
 export function printWhereKept(err: Sink, { output }: JobRecord, command: string, isUnconfirmed: boolean): void {
   const advice = isUnconfirmed ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\`` : ''
   err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(output))}${advice}`)
+}
+
+export function printApart(err: Sink, apart: Apart, record: JobRecord): void {
+  const reason =
+    apart.reason === 'branch'
+      ? 'the git branch has changed since the submission'
+      : `${apart.job}, which overlapped with it, also wrote ${shownPath(apart.path, record)}`
+  err.line(`${err.colors.yellow(`the result stays in ${plain(shortPath(record.output))}, because`)} ${reason}`)
+  err.line(`${err.colors.dim('→')} to put it into the project: ${applyCommand(record)}`)
 }

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Tree, writeTree } from '../../apply/_machine.ts'
+import { writeBaseline } from '../../apply/baseline.ts'
 import { writeRecord } from '../../apply/record.ts'
 import { JOB, OTHER } from '../../http/_samples.ts'
 import { DONE, setUp } from '../_ended-job.ts'
@@ -30,7 +31,9 @@ async function withResult(t: ExecutionContext, tree: Tree, relation: 'friend' | 
   }
   node.change({ members: [{ ...member, relation }] })
   const paths = { project, workingDir: project, home, tmp: join(home, 'tmp'), output, searchPath: '' }
-  await writeRecord(place.dataDir, { ...paths, job: JOB, submittedAt: Date.now() + 1, isInPlace: true, host: '' })
+  const record = { ...paths, job: JOB, submittedAt: Date.now() + 1, isInPlace: true, host: '' }
+  await writeRecord(place.dataDir, record)
+  await writeBaseline(place.dataDir, record, { included: { paths: [], large: [] }, without: [], repository: undefined })
   const apply = async (...flags: string[]) => await run('job', 'apply', JOB, ...flags)
   return { apply, project, home, setFolder }
 }

@@ -1,4 +1,6 @@
 /** `swarm job replace`, `wait`, `result` and `dashboard`. */
+import { readRecord } from '../../apply/record.ts'
+import { pendingResult } from '../apply/pending.ts'
 import { resolve } from 'node:path'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -18,6 +20,7 @@ import {
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
+import { findNode } from '../../connection/connect.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { connectToOneJob, NotAJobError } from './named-job.ts'
 import { listWorkloads } from './workloads.ts'
@@ -67,7 +70,6 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
   const {
     submittedAt,
     phase,
-    inPlace,
     needsConfirmation = false
   } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   // Until its first worker exists, a map's name still finds an older job.
@@ -77,7 +79,10 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
   if (needsConfirmation && !isInteractive(output) && !output.json && phase !== 'running' && phase !== 'ended')
     output.err.line(`the job starts only once its plan is confirmed in a terminal: swarm job wait ${job}`)
   using interrupt = listenForInterrupt()
-  const exitCode = await watchJob({
+  const { dataDir } = await findNode(invocation.flags, invocation.env)
+  const context = { client, dataDir, env: invocation.env, output, left: interrupt.signal }
+  return await watchJob({
+    pending: Promise.resolve(pendingResult(context, readRecord(dataDir, job))),
     client,
     socket,
     output,
@@ -88,8 +93,6 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
     // Prompt for confirmation here, because the command that submitted the job may have exited without an answer.
     asks: needsConfirmation && isInteractive(output)
   })
-  if (inPlace === true) output.err.line(`waiting does not apply the result; to do that, run: swarm job apply ${job}`)
-  return exitCode
 }
 
 /** Parses `--output` as `swarm run` does. */

@@ -25,7 +25,7 @@ import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { chooseAllowedProviders } from '../../connection/strangers.ts'
-import { warnOfUnapplied } from '../../connection/unapplied.ts'
+import { applyFinished } from '../apply/pending.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { describeMap } from '../../submit/map.ts'
@@ -50,6 +50,7 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
     maxCost: flags.maxCost,
     ...readCheck(flags)
   }
+  await applyFinished(invocation)
   const { draft, settle } = await offerShell(invocation, (amend) =>
     describeMap(
       {
@@ -74,7 +75,6 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   const audience = await chooseAllowedProviders(client, invocation, [outgoing])
   const { body, project } = await settle({ client, node, ...audience })
   const { job, dir } = body
-  await warnOfUnapplied(output.err, [body])
   Object.assign(job, { ...audience, ...job })
   printDeletionNotice(output.err, [job])
   const onRefused = await excludeFromUploads(body.output, dir)

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { forgetApprovals } from '../../apply/ledger.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -29,14 +30,15 @@ export async function forgetConsent({ flags, args, env, output }: Invocation<{ a
   const projects = existsSync(path) ? [realpathSync(path), projectRoot(path, env)] : [path]
   const isMeant = ({ project }: Answer): boolean => flags.all === true || projects.includes(project)
   const forgotten = readAnswers(dataDir).filter(isMeant)
+  const total = forgotten.length + forgetApprovals(dataDir, flags.all === true ? undefined : projects)
   if (forgotten.length > 0) await changeAnswers(dataDir, (answers) => answers.filter((answer) => !isMeant(answer)))
-  else if (flags.all !== true)
+  if (total === 0 && flags.all !== true)
     throw new UsageError(
       `no answers are remembered for ${plain(path)}`,
       '`swarm consent` lists the projects; `swarm consent forget --all` also forgets the answers for all projects'
     )
   if (output.json) return printJson(output, { forgotten })
-  output.err.line(`forgot ${count(forgotten.length, 'answer')}; submitted jobs and their re-runs keep their flags`)
+  output.err.line(`forgot ${count(total, 'answer')}; submitted jobs and their re-runs keep their flags`)
 }
 
 function headingOf({ isAllowed, audience, expiresAt }: Answer): string {

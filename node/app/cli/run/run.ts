@@ -45,10 +45,10 @@ import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { chooseAllowedProviders } from '../../connection/strangers.ts'
-import { warnOfUnapplied, warnUnlessOwnOutputs } from '../../connection/unapplied.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
-import { recordSubmission } from '../apply/in-place.ts'
+import { applyFinished, pendingResult } from '../apply/pending.ts'
+import { recordSubmission } from '../apply/submission.ts'
 import { withInPlace } from '../../../jobs/fields/in-place.ts'
 import { detachedPrices } from '../../job-text/price-notes.ts'
 import { maySpanNodes } from '../../../../protocol/fit/total.ts'
@@ -83,6 +83,8 @@ export interface SubmitOptions extends JobOptions {
    * `--per-node`.
    */
   isConverted?: boolean
+  /** Whether the result stays out of the project unless `--in-place` is given. */
+  keepsApart?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
   isRawLog?: boolean
   /** Receives the program's stderr. By default, stdout and stderr are printed as one log. */
@@ -120,6 +122,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { flags, args, env } = invocation
   const output = briefInTerminal(invocation.output, flags)
   const shouldConfirm = isInteractive(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
+  await applyFinished({ ...invocation, output }, options.terminal)
   const { draft, settle } = await offerShell(invocation, async (amend) => {
     const amended = options.hasOwnProgram === true ? flags : amend({ ...options, fields: flags, command: args })
     const fields = options.completeFields?.(amended) ?? amended
@@ -144,10 +147,6 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { terminal, inherited } = options
   const { body: describedJob, project, notes } = await settle({ client, node, terminal, inherited, ...audience })
   const dir = workingDirOf(describedJob)
-  const uploads = 'dir' in describedJob.source ? [{ ...describedJob.source, job: describedJob }] : []
-  // With `--quiet`, the result of a followed job decides whether this warning is shown.
-  const isFollowed = flags.detach !== true && flags.dryRun !== true
-  const outdated = await warnOfUnapplied((isFollowed ? output : (terminal ?? output)).err, uploads)
   const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
   let submission: Submission = withInPlace(
     { ...audience, ...describedJob, ...marks, ...(input && { stdin: input.kind }), recipe },
@@ -186,9 +185,16 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))
     warn((terminal ?? output).err, `job ${job} has only a part of its standard input, and fails if it reads more`)
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
-  const context = { client, dataDir: node.dataDir, flags, env: handover.env, output, terminal, left: interrupt.signal }
-  const inPlace =
-    options.hasOwnProgram === true ? undefined : await recordSubmission({ ...context, submission, submitted, sinceAt })
+  const { err: visible } = terminal ?? output
+  const keepsApart = options.keepsApart === true || options.follow !== undefined
+  const host = handover.env['SWARM_ON'] ?? ''
+  const facts = { client, node, host, flags, env, submission, submitted, sinceAt, keepsApart, err: visible }
+  // The job starts while its files are recorded.
+  const recorded = options.hasOwnProgram === true ? Promise.resolve(undefined) : recordSubmission(facts)
+  const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
+  const pending = recorded.then((record) => pendingResult(context, record))
+  if (submission.after !== undefined && (await pending) !== undefined)
+    warn(visible, `this job gets the project as it is now, without the files of ${plain(submission.after.join(', '))}`)
   await options.onSubmitted?.(job, handover.client)
   const { needs } = submission
   warnOfAptModules(err, apt)
@@ -204,7 +210,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     for (const line of lines) err.line(line)
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
     printJobDetached(err, job)
-    inPlace?.printCommand()
+    await recorded
     // The providers' answers take a second, which a script that submits many jobs must not pay for each.
     if ((submission.waitMs ?? 0) > 0 && out.isTerminal) await warnDetached(handover.client, err, job)
     return ExitCode.ok
@@ -241,18 +247,15 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     sinceAt,
     asks: shouldConfirm,
     needs,
-    inPlace,
+    pending,
     ownsJob: true,
     onEnded: () => feed?.[Symbol.dispose]()
   }
-  const exitCode = await (options.follow ?? watchJob)({
+  return await (options.follow ?? watchJob)({
     ...watchOptions,
     isRawLog: options.isRawLog === true,
     stderr: options.stderr
   })
-  if (terminal !== undefined && exitCode === ExitCode.ok)
-    warnUnlessOwnOutputs(terminal.err, outdated, node.dataDir, job)
-  return exitCode
 }
 
 /**

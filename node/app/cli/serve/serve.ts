@@ -35,7 +35,7 @@ import { ANYONE } from '../../../core/text/only.ts'
 import { effectiveOnly } from '../../connection/only-setting.ts'
 import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { chooseAllowedProviders, type Outgoing } from '../../connection/strangers.ts'
-import { warnOfUnapplied } from '../../connection/unapplied.ts'
+import { applyFinished } from '../apply/pending.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
@@ -49,6 +49,7 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   refuseMistyped(args, process.argv.includes('--'))
   const node = await findNode(flags, env)
   const model = await fetchModelMetadata(args, node.config, env, flags)
+  await applyFinished(invocation)
   const { draft, settle } = await offerShell(invocation, async (amend, err) => {
     const spec = readService(flags, args, env, model, (text) => warn(err, text), amend)
     return await describeService(spec, env, (text) => err.line(text))
@@ -60,7 +61,6 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const { body: describedService, project } = await settle({ client, node, ...audience })
   const { job } = describedService
   const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
-  await warnOfUnapplied(output.err, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...audience, ...body.tuning.job }

@@ -29,7 +29,7 @@ import { offerShell } from '../../connection/shell/offer.ts'
 import type { Amend } from '../../submit/shell/missing.ts'
 import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { chooseAllowedProviders } from '../../connection/strangers.ts'
-import { warnOfUnapplied } from '../../connection/unapplied.ts'
+import { applyFinished } from '../apply/pending.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
@@ -55,6 +55,7 @@ export async function runSteps(rawInvocation: Invocation<RunFlags>): Promise<num
 }
 
 export async function startSteps(invocation: Invocation<RunFlags>, read: (amend: Amend) => StepsBody): Promise<number> {
+  await applyFinished(invocation)
   const { draft, settle } = await offerShell(invocation, read)
   const { flags, env, output } = invocation
   const nodeLocation = await findNode(flags, env)
@@ -70,7 +71,6 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   }))
   const audience = await chooseAllowedProviders(client, invocation, outgoing)
   const body = await settle({ client, node: nodeLocation, ...audience })
-  await warnOfUnapplied(output.err, body.steps)
   printDeletionNotice(
     output.err,
     body.steps.map(({ job }) => job)

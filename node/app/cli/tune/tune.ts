@@ -21,7 +21,7 @@ import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { withSecretQuestion } from '../../connection/secret-question.ts'
 import { chooseAllowedProviders } from '../../connection/strangers.ts'
-import { warnOfUnapplied } from '../../connection/unapplied.ts'
+import { applyFinished } from '../apply/pending.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
@@ -43,6 +43,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
+  await applyFinished(invocation)
   const { draft, settle } = await offerShell(invocation, async (amend) => {
     const studyFile = readStudyFile(resolveShippedPath(file), flags, env, amend)
     return await describeWorkload(studyFile, env)
@@ -55,7 +56,6 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const audience = await chooseAllowedProviders(client, invocation, [outgoing])
   const { body, project } = await settle({ client, node: nodeLocation, ...audience })
   const { job } = body
-  await warnOfUnapplied(output.err, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   const onRefused = await excludeFromUploads(body.output, body.dir)

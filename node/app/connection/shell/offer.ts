@@ -28,6 +28,7 @@ export async function offerShell<Work extends object & { project?: FoundProject 
   describe: (amend: Amend, err: Sink) => Work | Promise<Work>
 ): Promise<ShellOffer<Work>> {
   const { env, output } = invocation
+  const jobs: ShellJob[] = []
   const searches: Array<Promise<Finding | undefined>> = []
   const search = async (job: ShellJob): Promise<Finding | undefined> => {
     try {
@@ -39,11 +40,16 @@ export async function offerShell<Work extends object & { project?: FoundProject 
       return undefined
     }
   }
-  const describeWith = async (additions: readonly Addition[]) => {
+  const describeWith = async (additions: readonly Addition[], returned: readonly string[][] = []) => {
     let index = 0
     const amend: Amend = ({ fields }) => {
-      const { missing = [], ...audience } = additions[index++] ?? {}
-      return { ...withMissing(fields, missing), ...audience }
+      const { missing = [], ...audience } = additions[index] ?? {}
+      const amended = { ...withMissing(fields, missing), ...audience }
+      // What the user has just allowed may contain them.
+      const included = [amended.include ?? []].flat()
+      const paths =
+        returned[index++]?.filter((path) => !included.some((word) => `${path}/`.startsWith(`${word}/`))) ?? []
+      return paths.length === 0 ? amended : { ...amended, returned: paths }
     }
     return await describe(
       amend,
@@ -54,6 +60,7 @@ export async function offerShell<Work extends object & { project?: FoundProject 
   let isAsDeclared = true
   try {
     const startSearch: Amend = (job) => {
+      jobs.push(job)
       searches.push(search(job))
       return job.fields
     }
@@ -69,14 +76,23 @@ export async function offerShell<Work extends object & { project?: FoundProject 
     draft,
     async settle(destination) {
       const { decide, hasAgreedToPackages } = await import('./decide.ts')
+      const { returnedPaths } = await import('./returned.ts')
       const findings = await Promise.all(searches)
+      const returned: string[][] = []
+      for (const [index, job] of jobs.entries()) {
+        const include = await returnedPaths(findings[index]?.project, destination, output.err)
+        returned.push(include)
+        const fields = withMissing(job.fields, [{ fields: { include } }])
+        if (include.length > 0) findings[index] = await search({ ...job, fields })
+      }
       const additions = await decide(invocation, destination, findings)
       // The draft and the search each read the package index. If only the draft failed to, it lacks packages that the
       // search saw no need to offer. The search has cached the index's answers for a second description.
       const lacksPackages = draft.project?.local?.why !== undefined && hasAgreedToPackages(destination, findings)
-      const isDraftFinal = isAsDeclared && !lacksPackages
-      if (additions.every(({ missing }) => missing.length === 0)) return isDraftFinal ? draft : await describeWith([])
-      return await describeWith(additions).catch((error: unknown) => {
+      const isDraftFinal = isAsDeclared && !lacksPackages && returned.flat().length === 0
+      if (additions.every(({ missing }) => missing.length === 0))
+        return isDraftFinal ? draft : await describeWith([], returned)
+      return await describeWith(additions, returned).catch((error: unknown) => {
         // The error may name a flag that the user never typed.
         warn(output.err, 'the job cannot be sent with what you allowed; to choose again, run `swarm consent forget`')
         throw error

@@ -18,9 +18,16 @@ import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
 
-export function dataRoutes({ node, deputy }: ApiContext) {
+export function dataRoutes({ node, deputy, pinnedData }: ApiContext) {
   return new Hono()
     .get('/', async (c) => c.json(await node.data.list()))
+    .get('/pinned', async (c) => {
+      const sets = [...(await node.sourcesInUse()).flatMap(({ data = [] }) => data), ...((await pinnedData?.()) ?? [])]
+      const pinned = sets.flatMap(({ path = '', copy, except = [] }) =>
+        path.startsWith('/') && copy === undefined ? { path, except } : []
+      )
+      return c.json({ pinned })
+    })
     .post('/', accept('json', DataAddSchema), async (c) => {
       const { name, path, only } = c.req.valid('json')
       if (only !== undefined) node.people.checkRule(only)

@@ -34,6 +34,8 @@ import { totalProblem } from '../../../jobs/fields/total.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags, UnsetFlag {
+  /** No flag: paths that earlier jobs have returned. They are included, but a re-run finds them anew. */
+  returned?: string[]
   dryRun?: true
   detach?: true
   noDeputy?: true
@@ -161,7 +163,8 @@ export function readSubmission(
     ...(flags.notify === undefined
       ? {}
       : { notify: flags.notify.map((targetSpec) => notifyTarget(label('notify'), targetSpec)) }),
-    ...extras
+    ...extras,
+    ...(flags.returned && { include: [...[flags.include ?? []].flat(), ...flags.returned] })
   }
 }
 

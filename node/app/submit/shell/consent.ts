@@ -61,7 +61,7 @@ export function isAllowed(answers: readonly Answer[], subject: Subject): boolean
   return answerFor(subject.project, subject.name) ?? (general === true && leadsOut ? undefined : general)
 }
 
-function covers(wide: Audience, narrow: Audience): boolean {
+export function covers(wide: Audience, narrow: Audience): boolean {
   if (wide.host !== narrow.host || wide.network !== narrow.network) return false
   return wide.names.includes(ANYONE) || narrow.names.every((name) => wide.names.includes(name))
 }

@@ -16,8 +16,8 @@ import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 const MAX_PACKED_BYTES = 64 << 20
 /** What all included paths may add to the archive, which leaves room for the project. */
 const ARCHIVE_SHARE = { sizeBytes: 256 << 20, files: 20_000 }
-/** More large files in one directory share a dataset. */
-const MAX_SINGLE_FILES = 8
+/** More large paths in one directory share a dataset. */
+const MAX_SINGLE_PATHS = 8
 
 export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository'>
 
@@ -40,7 +40,7 @@ export async function withIncluded<Job extends IncludeFields>(
   const named = new Set(words.map((word) => resolve(dir, word)))
   const room = { ...ARCHIVE_SHARE }
   const include: string[] = []
-  const largeFiles: string[] = []
+  const large = new Map<string, string[]>()
   const addDataset = (path: string, folder: string, except: string[]): void =>
     void data.push({
       name: `included-${data.length + 1}`,
@@ -74,21 +74,19 @@ export async function withIncluded<Job extends IncludeFields>(
       continue
     }
     // A dataset turns links into copies, and the program could then not replace one such as `latest-run`.
-    if (statSync(path).isDirectory())
-      addDataset(path, path, [...new Set([...found.except.keys(), ...found.innerLinks])])
-    else largeFiles.push(path)
+    large.set(path, [...new Set([...found.except.keys(), ...found.innerLinks])])
   }
-  for (const [folder, files] of Map.groupBy(largeFiles, dirname)) {
-    const names = new Set(files.map((file) => basename(file)))
-    if (files.length <= MAX_SINGLE_FILES || include.includes(relative(dir, folder) || '.'))
-      for (const file of files) addDataset(file, folder, [])
-    else
-      addDataset(
-        folder,
-        folder,
-        // The results' directory may appear before the node lists the files.
-        [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter((name) => !names.has(name))
-      )
+  for (const [folder, paths] of Map.groupBy(large.keys(), dirname)) {
+    if (paths.length <= MAX_SINGLE_PATHS || include.includes(relative(dir, folder) || '.')) {
+      for (const path of paths) addDataset(path, statSync(path).isDirectory() ? path : folder, large.get(path) ?? [])
+      continue
+    }
+    // The results' directory may appear before the node lists the files.
+    const others = [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter(
+      (name) => !large.has(join(folder, name))
+    )
+    const inner = paths.flatMap((path) => large.get(path)?.map((name) => join(basename(path), name)) ?? [])
+    addDataset(folder, folder, [...others, ...inner])
   }
   if (data.length > MAX_DATASETS)
     throw new UsageError(

@@ -67,7 +67,10 @@ export type Amend = <Fields extends FieldFlags>(job: ShellJob<Fields>) => Fields
 
 export const AS_DECLARED: Amend = ({ fields }) => fields
 
-export function withMissing<Fields extends object>(fields: Fields, missing: readonly Missing[]): Fields {
+export function withMissing<Fields extends object>(
+  fields: Fields,
+  missing: ReadonlyArray<Pick<Missing, 'fields'>>
+): Fields {
   const all = { ...fields } as Record<string, unknown>
   for (const [name, value] of missing.flatMap((item) => Object.entries(item.fields)))
     all[name] = Array.isArray(value) ? [...new Set([all[name] ?? [], value].flat())] : value

@@ -4,8 +4,7 @@
  */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
-import type { InPlace } from '../../apply/in-place.ts'
-import { hasRun } from '../../../job-text/outcome.ts'
+import type { PendingResult } from '../../apply/pending.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { printJson, type Sink } from '../../../terminal/output.ts'
@@ -35,8 +34,8 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   ownsJob?: boolean
   /** Whether to print the log exactly as the program wrote it. By default, each line is prefixed with its provider. */
   isRawLog?: boolean
-  /** Set if the result is applied when the job has ended. */
-  inPlace?: InPlace | undefined
+  /** Resolves with the result that is applied when the job has ended, if there is one. */
+  pending?: Promise<PendingResult | undefined>
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
   /** Called when the job has ended, before any question about its result. */
@@ -132,7 +131,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
     printJobDetached(output.err, job)
-    options.inPlace?.printCommand()
+    await options.pending
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
   } finally {
@@ -142,18 +141,19 @@ export async function watchJob(options: WatchOptions): Promise<number> {
 
 /** Reports the end of a job, and returns the command's exit code. */
 async function finish(options: WatchOptions, view: JobView, wasCanceledAsUnreachable: boolean): Promise<number> {
-  const { output, inPlace } = options
+  const { output } = options
   const end = await readEnd(options, view, wasCanceledAsUnreachable)
-  if (inPlace === undefined || !hasRun(end.view)) {
+  const pending = await options.pending
+  if (pending === undefined) {
     if (output.json) printJson(output, endJson(end))
     await printEnd(options, end)
     return end.exitCode
   }
   // The JSON comes last here, since it reports what was applied.
   await printEnd({ ...options, namesFiles: false }, end)
-  const applied = await inPlace.apply(end.view)
+  const applied = await pending.apply(end.view)
   // If the job failed, its own exit code takes precedence.
-  if (!applied.complete && end.exitCode === ExitCode.ok) {
+  if (applied?.complete === false && pending.record.pending?.isStrict === true && end.exitCode === ExitCode.ok) {
     end.exitCode = ExitCode.badResult
     end.exit = exitCodeName(ExitCode.badResult)
   }

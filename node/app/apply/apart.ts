@@ -1,0 +1,57 @@
+/** Finds why a result is not applied unasked: the project is no longer the one from which its job started. */
+import { join } from 'node:path'
+import { askGit, isRepository } from '../../files/archive/git-repository.ts'
+import { namesIn, statOf, versionOf } from '../../files/tree/disk.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { isInCache } from './loading.ts'
+import { entriesOf } from './places.ts'
+import { type JobRecord, openRecords, rootOf } from './record.ts'
+
+export type Apart = { reason: 'branch' } | { reason: 'overlap'; job: string; path: string }
+
+/** Empty without a repository, and for a detached HEAD. */
+export function branchOf(root: string): string {
+  return isRepository(root) ? (askGit(root, 'symbolic-ref', '--quiet', 'HEAD')?.toString().trim() ?? '') : ''
+}
+
+/** @param folders the real path of each member's result */
+export async function whyApart(
+  dataDir: string,
+  record: JobRecord,
+  folders: readonly string[]
+): Promise<Apart | undefined> {
+  const own = filesIn(folders, record)
+  if (own.size === 0) return undefined
+  if (branchOf(rootOf(record)) !== record.branch) return { reason: 'branch' }
+  for (const other of openRecords(dataDir, rootOf(record))) {
+    // This job has started from that one's files if they were applied before.
+    if (other.output === record.output || (other.settledAt ?? Infinity) < record.submittedAt) continue
+    for (const [path, from] of filesIn(membersOf(other), other)) {
+      const ownFrom = own.get(path)
+      if (ownFrom !== undefined && (await differ(ownFrom, from))) return { reason: 'overlap', job: other.job, path }
+    }
+  }
+  return undefined
+}
+
+/** Empty until its result arrives. The later of two jobs then finds the overlap. */
+function membersOf({ output }: JobRecord): string[] {
+  const names = statOf(output)?.isDirectory() === true ? namesIn(output) : []
+  return names.map((name) => join(output, name)).filter((path) => statOf(path)?.isDirectory())
+}
+
+/** Where the result has each file of the project. */
+function filesIn(folders: readonly string[], record: JobRecord): Map<string, string> {
+  const files = new Map<string, string>()
+  const git = join(record.project, '.git')
+  for (const folder of folders)
+    for (const { path, from, info } of entriesOf(folder, record)) {
+      const isOwn = isWithin(path, record.project) && !isWithin(path, git)
+      if (isOwn && info?.isDirectory() === false && !isInCache(path.slice(record.project.length))) files.set(path, from)
+    }
+  return files
+}
+
+async function differ(one: string, other: string): Promise<boolean> {
+  return statOf(one)?.size !== statOf(other)?.size || (await versionOf(one)) !== (await versionOf(other))
+}

@@ -1,0 +1,89 @@
+/** What a project's uploaded files were at a submission, which tells the user's later edits from what the job got. */
+import { readFileSync, rmSync, type Stats } from 'node:fs'
+import { join } from 'node:path'
+import * as z from 'zod'
+import { pacer } from '../../core/disk/file-calls.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import type { Included } from '../../files/archive/include/included.ts'
+import type { Repository } from '../../files/archive/upload-root.ts'
+import { namesIn, stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { type JobRecord, recentJobs, recordsFolder } from './record.ts'
+
+/** A submission must not wait for checkpoints to be read. */
+const MAX_READ_BYTES = 16 << 20
+const KEPT_MS = 30 * 86_400_000
+
+const SentSchema = z.object({
+  stamp: z.string(),
+  /** Absent for a large file, and for one of a dataset. */
+  version: z.string().optional()
+})
+
+export type Sent = z.infer<typeof SentSchema>
+
+/** By absolute path. */
+export type Baseline = ReadonlyMap<string, Sent>
+
+export interface Upload {
+  included: Included
+  /** Absolute paths that stay out. */
+  without: readonly string[]
+  repository: Repository | undefined
+}
+
+/** Runs while the job starts. A file that has changed since the submission is left out, and so counts as edited. */
+export async function writeBaseline(dataDir: string, record: JobRecord, upload: Upload): Promise<void> {
+  const { job, project, submittedAt } = record
+  const { selectEntries } = await import('../../files/archive/select.ts')
+  const { paths, large } = upload.included
+  const options = { ...upload, included: { paths, large: [] }, maxEntries: Infinity, isListing: true }
+  const { entries } = await selectEntries(project, options)
+  const earlier = readBaseline(dataDir, recentJobs(dataDir, project).find((other) => other !== job) ?? job)
+  const baseline = new Map<string, Sent>()
+  const pause = pacer()
+  for (const entry of entries) {
+    await pause()
+    const path = join(project, entry.path)
+    const info = entry.info ?? statOf(path)
+    if (info === undefined || (!info.isDirectory() && info.ctimeMs > submittedAt)) continue
+    const stamp = stampOf(info)
+    const known = earlier.get(path)
+    if (known?.stamp === stamp) baseline.set(path, known)
+    else if (info.size > MAX_READ_BYTES || large.some((dataset) => isWithin(path, dataset)))
+      baseline.set(path, { stamp })
+    else {
+      const version = await versionOf(path, info).catch(() => undefined)
+      if (info.isDirectory() || stampOf(statOf(path)) === stamp) baseline.set(path, { stamp, version })
+    }
+  }
+  const folder = baselinesFolder(dataDir)
+  await makeFolder(folder, 0o700)
+  await replaceFile(join(folder, job), JSON.stringify([...baseline]), { isDurable: false })
+  for (const name of namesIn(folder))
+    if ((statOf(join(folder, name))?.mtimeMs ?? Infinity) < submittedAt - KEPT_MS)
+      rmSync(join(folder, name), { force: true })
+}
+
+/** Empty if there is none, or if it is damaged. */
+export function readBaseline(dataDir: string, job: string): Baseline {
+  try {
+    const stored: unknown = JSON.parse(readFileSync(join(baselinesFolder(dataDir), job), 'utf8'))
+    return new Map(z.array(z.tuple([z.string(), SentSchema])).parse(stored))
+  } catch {
+    return new Map()
+  }
+}
+
+/** @param version that of the file as it is now */
+export function isAsSent(sent: Sent, info: Stats, version: string): boolean {
+  if (sent.version !== undefined) return sent.version === version
+  // The ctime comes last in a stamp. A backup program or a new hard link changes it too.
+  const withoutCtime = (stamp: string): string => stamp.slice(0, stamp.lastIndexOf(' '))
+  return withoutCtime(sent.stamp) === withoutCtime(stampOf(info))
+}
+
+function baselinesFolder(dataDir: string): string {
+  return join(recordsFolder(dataDir), 'baselines')
+}

@@ -1,0 +1,198 @@
+/** Applies a result without `swarm job apply`: when the user has watched its job end, or submits her next one. */
+import { resolve } from 'node:path'
+import { NodeErrorCode } from '../../../core/errors.ts'
+import { someNames } from '../../../core/text/some-names.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { realPathOf } from '../../../files/data/disk-files.ts'
+import { statOf } from '../../../files/tree/disk.ts'
+import { resolveStrict } from '../../../jobs/fields/strict.ts'
+import type { JobView } from '../../../jobs/job.ts'
+import type { KeepReason, Question } from '../../apply/plan.ts'
+import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
+import type { Invocation } from '../../command/command.ts'
+import { describeFailure, type ErrorReport, printFailure, UsageError } from '../../command/errors.ts'
+import { ensureNode } from '../../connection/background.ts'
+import { findNode, type NodeLocation } from '../../connection/connect.ts'
+import { plain } from '../../format/text.ts'
+import { type ApiClient, apiClient, responseJson } from '../../http/client.ts'
+import { hasRun } from '../../job-text/outcome.ts'
+import { DEPUTY } from '../../remote/commands.ts'
+import type { RunFlags } from '../../submit/job/submission.ts'
+import { listenForInterrupt } from '../../terminal/interrupt.ts'
+import { type Output, warn } from '../../terminal/output.ts'
+import { canAsk } from '../../terminal/question.ts'
+import type { Applied, ApplyRequest } from './apply.ts'
+
+/** The `--yes` of `swarm run` was typed before anybody knew where the job would run, and what it would return. */
+const UNFORESEEN: readonly Question[] = ['stranger', 'incomplete', 'unsent']
+/** A later attempt may get past these. */
+const PASSING: ReadonlyArray<KeepReason | undefined> = ['pinned', 'open', 'failed']
+const MAX_NAMED_JOBS = 5
+
+type Context = Pick<ApplyRequest, 'client' | 'dataDir' | 'env' | 'output' | 'terminal' | 'left'>
+
+export type ApplyReport = Applied | { complete: false; error: ErrorReport }
+
+export interface PendingResult {
+  record: JobRecord
+  /** Applies the result of the ended job, and prints what it did. Undefined if the job never ran. */
+  apply: (view: JobView) => Promise<ApplyReport | undefined>
+}
+
+/** Undefined unless the job's result is still to be applied. */
+export function pendingResult(context: Context, record: JobRecord | undefined): PendingResult | undefined {
+  if (record?.pending === undefined) return undefined
+  return {
+    record,
+    async apply(view) {
+      const report = await applyPending(context, record, view)
+      // After an interrupt or an error, the next submission tries again.
+      if (report === undefined || !('error' in report)) await markSettled(context.dataDir, record)
+      return report
+    }
+  }
+}
+
+async function applyPending(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
+  if (!hasRun(view)) return undefined
+  try {
+    const { applyAndReport } = await import('./apply.ts')
+    const { result: _, ...applied } = await applyAndReport({
+      ...context,
+      record,
+      view,
+      isDryRun: false,
+      isRequested: false,
+      isAnswered: (question) => record.pending?.isYes === true && !UNFORESEEN.includes(question)
+    })
+    return applied
+  } catch (error) {
+    printFailure(error, { ...(context.terminal ?? context.output), json: false }, false)
+    return { complete: false, error: describeFailure(error) }
+  }
+}
+
+/**
+ * Applies the project's finished jobs, so that new work starts from their files. A detached submission, such as one of
+ * a sweep, only names them.
+ * @param terminal where questions go if `--quiet` suppresses the invocation's output
+ * @throws UsageError if the new work would lack files of such a job
+ */
+export async function applyFinished(
+  invocation: Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 'strict'>>,
+  terminal: Output = invocation.output
+): Promise<void> {
+  const { flags, env, output } = invocation
+  const dir = await realPathOf(resolve(flags.workingDir ?? '.')).catch(() => '')
+  if (statOf(dir)?.isDirectory() !== true) return
+  const node = await findNode(flags, env)
+  const pending = openRecords(node.dataDir, projectRoot(dir, env)).filter((record) => record.pending)
+  if (pending.length === 0) return
+  if (flags.detach === true || flags.dryRun === true) return await nameFinished(invocation, node, pending, terminal)
+  await using cleanup = new AsyncDisposableStack()
+  const ended = await endedJobs(
+    pending,
+    async (host) => await clientFor(host, invocation, node, cleanup),
+    node,
+    terminal
+  )
+  // Each of a sweep's results must be here before one is compared with the others.
+  for (const { client, view } of ended)
+    await responseJson(client.jobs[':job'].result.$post({ param: { job: view.job }, json: {} })).catch(() => {})
+  using interrupt = listenForInterrupt()
+  for (const { client, record, view } of ended) {
+    if (readRecord(node.dataDir, record.job)?.pending === undefined) continue
+    if (hasRun(view)) terminal.err.line(`${labelOf(record)} has ended, and its result comes first`)
+    const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
+    const report = await applyPending(context, record, view)
+    if (report === undefined || !isUnfinished(report, terminal)) await markSettled(node.dataDir, record)
+    else if (resolveStrict(flags, node.config) || interrupt.signal.aborted)
+      throw new UsageError(
+        `this would start without files that ${labelOf(record)} has returned`,
+        `apply them with \`${applyCommand(record)} --yes\`, or do without them with \`${applyCommand(record)} --undo\``
+      )
+  }
+}
+
+/** Whether files are missing that the user has neither edited nor declined. */
+function isUnfinished(report: ApplyReport, terminal: Output): boolean {
+  if ('error' in report) return true
+  return report.files.some(({ reason }) => PASSING.includes(reason) || (reason === 'unconfirmed' && !canAsk(terminal)))
+}
+
+/** Asks no deputy, since a script that submits many jobs would wait for it each time. */
+async function nameFinished(
+  invocation: Invocation<object>,
+  node: NodeLocation,
+  pending: readonly JobRecord[],
+  terminal: Output
+): Promise<void> {
+  const own = pending.filter(({ host }) => host === (invocation.env['SWARM_ON'] ?? '')).slice(0, MAX_NAMED_JOBS)
+  const ended = await endedJobs(own, async () => await ensureNode(node, invocation), node, terminal)
+  const records = ended.flatMap(({ record, view }) => (hasRun(view) ? record : []))
+  if (records[0] === undefined) return
+  const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
+  terminal.err.line(`this starts without the files of ${names}; to apply a result: ${applyCommand(records[0])}`)
+}
+
+interface Ended {
+  client: ApiClient
+  record: JobRecord
+  view: JobView
+}
+
+async function endedJobs(
+  pending: readonly JobRecord[],
+  connect: (host: string) => Promise<ApiClient>,
+  { dataDir }: NodeLocation,
+  { err }: Output
+): Promise<Ended[]> {
+  const ended: Ended[] = []
+  for (const [host, records] of Map.groupBy(pending, (record) => record.host))
+    try {
+      const client = await connect(host)
+      for (const record of records) {
+        const view = await viewOf(client, record.job)
+        if (view === undefined) await markSettled(dataDir, record)
+        else if (view.phase === 'ended') ended.push({ client, record, view })
+      }
+    } catch (error) {
+      const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
+      warn(err, `this starts without the files of ${names}: ${plain((error as Error).message)}`)
+    }
+  return ended
+}
+
+/** Undefined if the node has forgotten the job. */
+async function viewOf(client: ApiClient, job: string): Promise<JobView | undefined> {
+  try {
+    return await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  } catch (error) {
+    if (describeFailure(error).code === NodeErrorCode.jobUnknown) return undefined
+    throw error
+  }
+}
+
+/** @throws Error if this command cannot reach the node that manages the jobs of this host */
+async function clientFor(
+  host: string,
+  invocation: Invocation<object>,
+  node: NodeLocation,
+  cleanup: AsyncDisposableStack
+): Promise<ApiClient> {
+  const current = invocation.env['SWARM_ON'] ?? ''
+  if (host !== current && (host !== DEPUTY || current !== ''))
+    throw new Error(`only \`swarm ${host === '' ? '' : `--on ${host} `}job wait\` applies them`)
+  const client = await ensureNode(node, invocation)
+  if (host === current) return client
+  const { deputy } = await responseJson(client.deputy.$get({ query: {} }))
+  if (deputy === undefined) throw new Error('you no longer have a deputy')
+  const { openDeputyLink } = await import('../../remote/deputy-link.ts')
+  const { serveProxy } = await import('../../remote/proxy-socket.ts')
+  const link = cleanup.use(await openDeputyLink(node.socket, deputy.host.name))
+  return apiClient(cleanup.use(await serveProxy(link, node, invocation, true)).socket)
+}
+
+function labelOf({ job, name }: JobRecord): string {
+  return name === undefined ? job : `${plain(name)} (${job})`
+}

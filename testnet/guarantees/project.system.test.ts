@@ -1,0 +1,134 @@
+/** Steps with `swarm run --` in front leave the project as the local commands do. `TEST_ROWS` selects sandboxes. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import ava from 'ava'
+import { readTree, type Tree, writeTree } from '../../node/app/apply/_machine.ts'
+import { run } from '../rootless/command.ts'
+import { SANDBOXES } from './_columns.ts'
+import { Network, type Placement, providersOf } from './_network.ts'
+import { canRun, NEEDS, test } from './_test.ts'
+
+const TIMEOUT_MS = 600_000
+const ROWS = SANDBOXES.filter((sandbox) => sandbox !== 'image')
+  .filter((sandbox) => new RegExp(process.env['TEST_ROWS'] ?? '').test(sandbox))
+  .map((sandbox): Placement => ({ workload: 'job', sandbox }))
+const FULL: Placement = { workload: 'job', sandbox: 'full' }
+/** The training resumes from any checkpoint, and keeps only its last one. */
+const PROJECT: Tree = {
+  '.gitignore': 'runs/\n*.log\n',
+  'train.sh': `step=$(($(cat runs/latest/step 2>/dev/null || echo 0) + 1))
+mkdir -p runs/$step && echo $step > runs/$step/step && cp train.sh runs/$step/
+ln -sfn $step runs/latest && rm -rf runs/$((step - 1))
+echo "step $step $1" >> train.log`,
+  'evaluate.sh': 'echo "scored $(cat runs/latest/step 2>/dev/null)" > score.txt'
+}
+
+let network: Network
+
+if (canRun) {
+  ava.before(async (t) => {
+    t.timeout(TIMEOUT_MS)
+    network = new Network({ isManaged: true })
+    await network.up([...ROWS, FULL])
+  })
+  ava.after.always(async () => await network.down())
+}
+
+function makeProject(name: string, row = FULL) {
+  const folder = network.folderOf(name)
+  writeTree(folder, PROJECT)
+  const git = (...args: string[]) => execFileSync('git', ['-C', folder, ...args])
+  git('init', '-q')
+  const swarm = async (...args: string[]) =>
+    await run(network.requester.command(['env', '-C', folder, 'swarm', ...args]))
+  const flags = [`--only=${providersOf(row).join()}`, '--memory=300MiB', '--wait=5m', '--timeout=start=200s']
+  const submit = async (command: string, ...more: string[]) => await swarm('run', ...flags, ...more, '--', command)
+  return { folder, git, swarm, submit, read: (file: string) => readFileSync(join(folder, file), 'utf8') }
+}
+
+function filesOf(folder: string): Tree {
+  return Object.fromEntries(Object.entries(readTree(folder)).filter(([path]) => !/^(\.git|swarm-results)\//.test(path)))
+}
+
+async function untilEnded(name: string, count: number): Promise<void> {
+  const ended = async () => (await network.jobs(name)).filter(({ phase }) => phase === 'ended')
+  await network.until(async () => (await ended()).length === count || undefined)
+}
+
+for (const row of ROWS)
+  test(`${NEEDS} ${row.sandbox}: two trainings and an evaluation equal the local ones, without a question`, async (t) => {
+    t.timeout(TIMEOUT_MS)
+    const local = makeProject(`local-${row.sandbox}`)
+    const { folder, submit } = makeProject(`steps-${row.sandbox}`, row)
+    for (const command of ['sh train.sh', 'sh train.sh', 'sh evaluate.sh']) {
+      execFileSync('sh', ['-c', command], { cwd: local.folder })
+      const { code, stderr } = await submit(command)
+      t.is(code, 0, stderr)
+      t.deepEqual(filesOf(folder), filesOf(local.folder), stderr)
+    }
+  })
+
+test(`${NEEDS} a detached job is applied by waiting for it, or by the next attached submission`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { swarm, submit, read } = makeProject('detached')
+  await submit('sh train.sh', '--detach', '--name=waited')
+  t.like(await swarm('job', 'wait', 'waited'), { code: 0 })
+  t.is(read('train.log'), 'step 1 \n')
+  await submit('sh train.sh', '--detach', '--name=forgotten')
+  await untilEnded('forgotten', 1)
+  const { code, stderr } = await submit('sh evaluate.sh')
+  t.is(code, 0, stderr)
+  t.is(read('score.txt'), 'scored 2\n')
+})
+
+test(`${NEEDS} a script is refused while a finished job's files wait for a yes`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { swarm, submit } = makeProject('unanswered')
+  await submit('echo "# tuned" >> train.sh', '--detach', '--name=tuner')
+  await untilEnded('tuner', 1)
+  t.regex((await submit('true')).stderr, /would start without files that tuner/)
+  t.like(await swarm('job', 'apply', 'tuner', '--undo'), { code: 0 })
+  t.like(await submit('true'), { code: 0 })
+})
+
+test(`${NEEDS} the jobs of a sweep start alike, stay apart, and stop nothing`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { folder, swarm, submit, read } = makeProject('sweep')
+  await submit('sh train.sh slow', '--detach', '--name=sweep-slow')
+  await untilEnded('sweep-', 1)
+  t.regex((await submit('sh train.sh fast', '--detach', '--name=sweep-fast')).stderr, /without the files of sweep-slow/)
+  await untilEnded('sweep-', 2)
+  t.like(await swarm('job', 'wait', 'sweep-fast'), { code: 0 })
+  t.like(await submit('true'), { code: 0 })
+  t.deepEqual(filesOf(folder), PROJECT)
+  for (const name of ['fast', 'slow']) {
+    t.like(await swarm('job', 'apply', `sweep-${name}`), { code: 0 })
+    t.is(read('train.log'), `step 1 ${name}\n`)
+  }
+})
+
+test(`${NEEDS} a result stays apart if the branch has changed`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { folder, git, swarm, submit } = makeProject('branch')
+  await submit('sh train.sh', '--detach', '--name=branched')
+  git('switch', '-qc', 'other')
+  const { code, stdout } = await swarm('job', 'wait', 'branched', '--json')
+  t.is(code, 0)
+  t.like(JSON.parse(stdout), { applied: { apart: { reason: 'branch' } } })
+  t.false(existsSync(join(folder, 'runs')))
+})
+
+test(`${NEEDS} large checkpoints travel again, and stay while queued work has pinned them`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { swarm, submit, read } = makeProject('large')
+  // More than an upload may have, in more directories than a job may have datasets.
+  await submit('for n in $(seq 34); do mkdir part-$n; yes $n | head -c 17M > part-$n/model; done')
+  const expected = execFileSync('sh', ['-c', 'cat part-*/model | cksum'], { cwd: network.folderOf('large') })
+  await submit('until [ -e go ]; do sleep 0.2; done; rm go', '--detach', '--name=reader')
+  const { code, stderr } = await submit('cat part-*/model | cksum > sum; echo new > part-9/model')
+  t.is(read('sum'), String(expected))
+  t.is(code, 125)
+  t.regex(stderr, /unfinished work still reads it: part-9\/model/)
+  await swarm('cancel', 'reader')
+})
