@@ -52,6 +52,7 @@ def make(without: list[str]) -> None:
     write("tree/plain/first")
     os.link("tree/plain/first", "tree/plain/second")
     write("tree/plain/folder/file")
+    os.utime("tree/plain/folder", (1_000_000_001, 1_000_000_001))
     os.symlink("plain/model", "tree/file-link")
     os.symlink("plain/folder", "tree/folder-link")
     os.mkdir("tree/empty")

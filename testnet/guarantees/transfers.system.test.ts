@@ -56,7 +56,7 @@ function describe(sent: Tree, arrived: Tree, messages: string): Record<string, s
   const isExecutable = (path: string): boolean => ((arrived.get(path)?.mode ?? 0) & 0o100) !== 0
   const executableBit = isExecutable('plain/script') && !isExecutable('plain/model') ? '`+x`' : 'no'
   return {
-    times: answer(has('plain/model', 'time')),
+    times: has('plain/model', 'time') && !has('plain/folder', 'time') ? 'of files' : answer(has('plain/model', 'time')),
     modes: ['script', 'private', 'model'].every((file) => has(`plain/${file}`, 'mode')) ? 'yes' : executableBit,
     symlinks: [...links].join('/'),
     'hard links': arrived.get('plain/first')?.inode === arrived.get('plain/second')?.inode ? 'yes' : 'copied',
