@@ -17,9 +17,9 @@ print("written")
 time.sleep(float(sys.argv[1]))
 `
 
-it(`${NEEDS} without a flag they are named, and the result has no further file`, async (t) => {
+it(`${NEEDS} with --no-in-place they are named, and the result has no further file`, async (t) => {
   const output = stage.output()
-  const flags = [...FLAGS, '--output', output, '--working-dir', stage.folder(PROGRAM)]
+  const flags = [...FLAGS, '--no-in-place', '--output', output, '--working-dir', stage.folder(PROGRAM)]
   const { code, stderr } = await stage.swarm(stage.requester, 'run', ...flags, '--', 'python', 'main.py', '0')
   t.is(code, 0, stderr)
   t.regex(stderr, /written outside the results: \S+ ~\/runs \(5 B\), \/tmp\/rows \(4 B\)\n.*--in-place/)

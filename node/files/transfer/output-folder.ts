@@ -1,5 +1,5 @@
 /** The folder that a provider's output is unpacked into, on the requester's disk. */
-import { constants, cp, lstat, readlink, rm } from 'node:fs/promises'
+import { constants, cp, lstat, lutimes, readlink, rm, stat } from 'node:fs/promises'
 import { isAbsolute, join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
@@ -143,18 +143,21 @@ export async function copyToNewFolder(
   firstNumber: number
 ): Promise<string> {
   const copy = async (tempDir: string): Promise<void> => {
+    const times = new Map<string, number>()
     await cp(folder, tempDir, {
       recursive: true,
       verbatimSymlinks: true,
-      preserveTimestamps: true,
       mode: constants.COPYFILE_FICLONE,
       // Only an apply leaves an absolute link, for a large file that it has moved. The next job may replace that file.
       filter: async (from, to) => {
-        if (!isAbsolute(await readlink(from).catch(() => ''))) return true
-        await cp(from, to, { dereference: true, preserveTimestamps: true, mode: constants.COPYFILE_FICLONE })
-        return false
+        const isMoved = isAbsolute(await readlink(from).catch(() => ''))
+        times.set(to, (await (isMoved ? stat : lstat)(from)).mtimeMs / 1000)
+        if (isMoved) await cp(from, to, { dereference: true, mode: constants.COPYFILE_FICLONE })
+        return !isMoved
       }
     })
+    // `cp` would keep only the times of files, and only to the millisecond. Not every file system takes a time.
+    for (const [path, time] of times) await lutimes(path, time, time).catch(() => {})
   }
   return (await fillNewFolder(parent, name, firstNumber, copy)).folder
 }
