@@ -11,8 +11,13 @@ _parent, _name = os.path.split(os.path.dirname(__file__))
 ROOT = _parent.rstrip("/") if _name == "swarm" else os.environ.get("SWARM_ROOT", "")
 # With `--repository`, the job starts in this directory below `/work`.
 SUBDIR = os.environ.get("SWARM_SUBDIR", "")
-# With `--in-place`, programs know `/work` by the path that it has on the user's machine.
-PROJECT = os.environ.get("SWARM_PROJECT_DIR", f"{ROOT}/work")
+try:
+    # A project whose own path is below `/work` has its files only there.
+    WORK = os.readlink(f"{ROOT}/work/.swarm-project")
+except OSError:
+    WORK = f"{ROOT}/work"
+# In place, programs know `/work` by the path that it has on the user's machine.
+PROJECT = os.environ.get("SWARM_PROJECT_DIR", WORK)
 ANY_ROOT = r"(?:/[\w.-]+)+/swarm-[0-9a-f]{10}"
 FOLDERS = ("work", "sent", "changes", "ray", "env", "layer", "runtime", "data", "swarm", "tmp")
 

@@ -2,6 +2,9 @@
 import { chmodSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
+import { responseJson } from '../../node/app/http/client.ts'
+import { describeJob } from '../../node/app/submit/describe.ts'
+import type { RunFlags } from '../../node/app/submit/job/submission.ts'
 import { commitFiles } from '../../node/files/archive/git/_repository.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 import { SANDBOXES } from './_columns.ts'
@@ -18,20 +21,22 @@ const CHECKS = {
   'writes to the local path': writesToLocalPath,
   'runs in place': runsInPlace,
   'returns a file that stays open at the local path': returnsOpenFile,
-  'is told that it lacks the path': lacksLocalPath
+  'runs without the paths, unless it names one': lacksLocalPath,
+  'runs below /data and /work': runsBelowSandboxFolders
 }
 const WITH_MOUNTS = SANDBOXES.filter((sandbox) => sandbox !== 'process')
 const ALL_ROWS: Row[] = [
   ...WITH_MOUNTS.flatMap((sandbox): Row[] => [
     { workload: 'job', sandbox, promise: 'writes to the local path' },
-    { workload: 'job', sandbox, promise: 'runs in place' }
+    { workload: 'job', sandbox, promise: 'runs in place' },
+    { workload: 'job', sandbox, promise: 'runs below /data and /work' }
   ]),
   ...(['step', 'trial', 'map', 'service'] as const).map(
     (workload): Row => ({ workload, sandbox: 'userns', promise: 'writes to the local path' })
   ),
   { workload: 'map', sandbox: 'full', promise: 'returns a file that stays open at the local path' },
   { workload: 'per-node', sandbox: 'full', promise: 'runs in place' },
-  { workload: 'job', sandbox: 'process', promise: 'is told that it lacks the path' }
+  { workload: 'job', sandbox: 'process', promise: 'runs without the paths, unless it names one' }
 ]
 const titleOf = ({ workload, sandbox, promise }: Row): string => `${workload}, ${sandbox}: ${promise}`
 const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
@@ -56,19 +61,19 @@ for (const [at, row] of ROWS.entries())
 async function writesToLocalPath(t: ExecutionContext, row: Row, name: string): Promise<void> {
   const project = network.folderOf(name)
   // Reads through one path what it wrote through the other.
-  const script = `echo "$(pwd) $(cat ${project}/input.txt)" > ${project}/seen.txt; cat seen.txt; echo reported`
+  const script = `echo "$(pwd) $HOME $(cat /work/input.txt)" > ${project}/seen.txt; cat seen.txt; echo reported`
   writeFiles(project, { 'input.txt': 'input', 'run.sh': `${script}; [ ${row.workload} != service ] || sleep 600` })
-  const stderr = await network.start(row, { name, command: 'sh run.sh', fields: { ray: 'none' } })
-  if (row.workload === 'job' && row.sandbox !== 'image') t.notRegex(stderr, /the local path/)
+  const expected = `${project} ${network.requester.place.home} input`
+  await network.start(row, { name, command: 'sh run.sh', fields: { ray: 'none' } })
   const { job } = await network.until(async () => (await network.jobs(name))[0])
   // A map's log lacks the output of its pieces, and a step's result stays at its provider.
   if (row.workload === 'step' || row.workload === 'service') {
     await network.until(async () => (await network.log(job)).includes('reported') || undefined)
-    t.regex(await network.log(job), /^\/work input$/m)
+    t.true((await network.log(job)).split('\n').includes(expected))
     return
   }
   const [seen = ''] = await network.until(async () => results(project, '**/seen.txt'))
-  t.is(seen, '/work input\n')
+  t.is(seen, `${expected}\n`)
 }
 
 async function runsInPlace(t: ExecutionContext, row: Row, name: string): Promise<void> {
@@ -84,7 +89,7 @@ echo notes > ~/notes.txt
 echo ~job >> seen.txt`
   })
   const setup = 'pwd -P > prepared.txt; echo home > ~/prepared.txt'
-  const fields = { ray: 'none', setup, volume: `${name}:./cache`, shared: 'common', inPlace: true } as const
+  const fields = { ray: 'none', setup, volume: `${name}:./cache`, shared: 'common' } as const
   const command = `${project}/run`
   chmodSync(command, 0o755)
   await network.start(row, { name, command, fields, subdir: 'sub' })
@@ -108,17 +113,42 @@ with open('${project}/rows.txt', 'w') as rows:
 }
 
 async function lacksLocalPath(t: ExecutionContext, row: Row, name: string): Promise<void> {
-  const project = network.folderOf(name)
-  writeFiles(project, { 'run.sh': `echo ${project}/out` })
-  const work = { command: 'sh run.sh', fields: { ray: 'none' } }
-  await network.start(row, { ...work, name })
-  t.regex((await ended(name)).hazards?.[0]?.warning ?? '', /^the local path \S+ is in run\.sh/)
+  const run = async (prefix: string, script: (project: string) => string, flags: string[] = []) => {
+    const project = network.folderOf(prefix + name)
+    writeFiles(project, { 'run.sh': script(project) })
+    await network.start(row, { name: prefix + name, command: 'sh run.sh', fields: { ray: 'none' } }, flags)
+    return { project, outcome: (await ended(prefix + name)).outcome }
+  }
+  const relative = await run('relative-', () => 'echo notes > ~/notes.txt')
+  t.deepEqual(results(relative.project, '**/swarm-home/*'), ['notes\n'])
+  const named = await run('named-', (project) => `ls ${project}; true`)
+  t.regex(named.outcome?.detail ?? '', /run\.sh contains .* cannot mount.*--no-strict/)
+  const accepted = await run('accepted-', (project) => `ls ${project}; true`, ['--no-strict'])
+  t.is(accepted.outcome?.cause, 'succeeded')
+}
 
-  const inPlace = `in-place-${name}`
-  writeFiles(network.folderOf(inPlace), { 'run.sh': 'true' })
-  await network.start(row, { ...work, name: inPlace }, ['--in-place'])
-  const { stderr } = await network.requester.swarm('job', 'wait', (await ended(inPlace)).job)
-  t.regex(stderr, /cannot give a job your paths.*without --in-place/)
+/** A test cannot put a project there, so the submission only claims these paths. */
+async function runsBelowSandboxFolders(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const script = `echo "$(pwd -P) $HOME" $(ls) $(cat prepared.txt) > seen.txt
+echo cached > cache/file; echo notes > ~/notes.txt`
+  const placed = network.flagsOf(row).map((flag) => flag.slice('--'.length).split('='))
+  for (const [at, [project, home]] of [
+    ['/data/ann/project', '/data/ann'],
+    ['/work/ann/project', '/work/ann'],
+    ['/work', '/home/ann']
+  ].entries() as Iterable<[number, [string, string]]>) {
+    const directory = network.folderOf(`${name}-${at}`)
+    writeFiles(directory, { 'run.sh': script })
+    const own = { name: `${name}-${at}`, ray: 'none', setup: 'pwd -P > prepared.txt', volume: [`${name}:./cache`] }
+    const fields = { ...Object.fromEntries(placed), ...own, timeout: ['bids=50s', 'start=200s'] } as RunFlags
+    const { body } = await describeJob({ fields, command: ['sh', 'run.sh'], env: {}, directory })
+    await responseJson(network.client().jobs.$post({ json: { ...body, localPaths: { project, home } } }))
+    const view = await ended(own.name)
+    t.is(view.outcome?.cause, 'succeeded', `${view.outcome?.detail} ${await network.log(view.job)}`)
+    t.deepEqual(results(directory, '**/seen.txt'), [`${project} ${home} cache prepared.txt run.sh ${project}\n`])
+    t.deepEqual(results(directory, '**/swarm-home/*'), ['notes\n'])
+    t.is(results(directory, '**/{prepared.txt,cache/file}'), undefined)
+  }
 }
 
 async function ended(name: string): Promise<JobView> {

@@ -44,6 +44,8 @@ const PACK_MS = 30 * 60_000
 
 /** Further directories with results. */
 export interface ResultFolders {
+  /** Where the upload is, if not at `/work`. */
+  work?: string | undefined
   /** The WORKDIR of the job's image. */
   workdir?: string | undefined
   /** The directory below `/work` to which result paths are relative. */
@@ -83,7 +85,7 @@ export interface PackOutputOptions extends ResultFolders {
 /** How to start the packer in the sandbox. It runs as the job's user. */
 export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>, root = ''): ExecSpec {
   const { maxBytes, withoutWork = '', workdir = '', home = '' } = options
-  const folders = [SandboxPaths.output, SandboxPaths.work, SandboxPaths.swarm, SandboxPaths.sent, SandboxPaths.changes]
+  const folders = [SandboxPaths.output, options.work ?? SandboxPaths.work, SandboxPaths.swarm, SandboxPaths.sent, SandboxPaths.changes]
   const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
   const packerConfig = {
     package: swarm,

@@ -40,14 +40,14 @@ export class LeaseSourceBuilds {
     cache: WheelCache,
     signal: AbortSignal,
     root = '',
-    subdir?: () => Promise<string>
+    projectPlace?: () => Promise<{ workDir: string; subdir: string }>
   ) {
     this.#inputsReady.promise.catch(() => {})
     signal.addEventListener('abort', () => this.#inputsReady.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       root,
       workDir: root + SandboxPaths.work,
-      subdir,
+      projectPlace,
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${SandboxPaths.ray}/.swarm-builds`,
       cache,

@@ -37,6 +37,7 @@ export interface LeaseSharedOptions {
   network: { readonly isAlone: boolean; readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
   program: { fields(): Promise<{ shared: string[]; subdir?: string }> }
   image: { readonly workdir: string | undefined; settings(): Promise<{ folder: string } | undefined> }
+  localPaths?: { readonly workPath: string }
   files: { readonly rayLog: string }
   jobApi: { readonly headers: Record<string, string>; closedAt(address: string, signal: AbortSignal): Promise<void> }
   reports: { fail(cause: EndCause, error: Error): void }
@@ -127,8 +128,9 @@ export class LeaseShared {
   async #workingDirectory(): Promise<string> {
     const { image, root } = this.#options
     const folder = (await image.settings())?.folder
-    if (folder === undefined) return root + SandboxPaths.work
-    return posix.join(IMAGE_ROOT, folder === SandboxPaths.work ? folder : (image.workdir ?? folder), '.')
+    const work = this.#options.localPaths?.workPath ?? SandboxPaths.work
+    if (folder === undefined) return root + work
+    return posix.join(IMAGE_ROOT, folder === SandboxPaths.work ? work : (image.workdir ?? folder), '.')
   }
 
   /** A program that finds the directories on two providers also finds them on one. */

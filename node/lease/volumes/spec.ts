@@ -43,7 +43,9 @@ export function volumesProblem(
   if (volumes.length > MAX_JOB_VOLUMES)
     return [`a job can have at most ${MAX_JOB_VOLUMES} volumes`, 'use subdirectories of one']
   for (const [at, { name, path }] of volumes.entries()) {
-    if (RESERVED_PATH.test(resolve(path)))
+    // The project or the home directory may lie below /data.
+    const isInOwnData = resolve(path).startsWith('/data/') && !/^(\/|\.\.)/.test(posix.normalize(path))
+    if (RESERVED_PATH.test(resolve(path)) && !isInOwnData)
       return [
         `volume ${name} cannot be mounted at ${path}, which the sandbox uses`,
         `choose a path like /mnt/${name}, ~/${name} or ./${name}`

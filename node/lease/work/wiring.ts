@@ -99,6 +99,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
   const resultFolders = (): ResultFolders => ({
+    ...(localPaths.mounted && { work: localPaths.workPath }),
     workdir: image.workdir,
     home: program.home ?? image.home,
     ...(localPaths.mounted && { projectPath: localPaths.mounted.project }),
@@ -139,7 +140,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
-  const localPaths: LeaseLocalPaths = new LeaseLocalPaths({ ...context, program, image, files })
+  const localPaths: LeaseLocalPaths = new LeaseLocalPaths({ ...context, program, image, files, dataFolder: () => data?.folder })
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
@@ -200,13 +201,13 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(stepTimes.route)
   jobApi.mesh.add(stepTimes.meshRoute)
   const buildCache = new BuildCache({ ...context, program })
-  const subdir = async (): Promise<string> => (await program.fields()).subdir
-  const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root, subdir)
+  const projectPlace = async () => ({ workDir: context.root + (await localPaths.plannedWorkPath()), subdir: (await program.fields()).subdir })
+  const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root, projectPlace)
   const hub = addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
-  const shared = new LeaseShared({ ...context, program, image, network, jobApi, files, reports })
+  const shared = new LeaseShared({ ...context, localPaths, program, image, network, jobApi, files, reports })
   const setup = new LeaseSetup({
     ...context,
     program,

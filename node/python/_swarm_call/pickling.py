@@ -30,7 +30,7 @@ from .library import cloudpickle
 
 # Where a call has its working directory, and where this job has it.
 _SENT_WORK = "/work"
-WORK = os.environ.get("SWARM_ROOT", "") + _SENT_WORK
+WORK = os.environ.get("SWARM_PROJECT_DIR") or os.environ.get("SWARM_ROOT", "") + _SENT_WORK
 _MAGIC = importlib.util.MAGIC_NUMBER
 _FUTURES = functools.reduce(
     lambda flags, name: flags | getattr(__future__, name).compiler_flag, __future__.all_feature_names, 0

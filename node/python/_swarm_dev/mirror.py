@@ -20,6 +20,7 @@ from _swarm_dev import activity, state, tree
 from _swarm_files import changes, volumes
 
 WORK, SENT, LAYER = sys.argv[1:]
+WORK = changes.WORK if WORK == "/work" else WORK
 READ_BYTES = 4 << 20
 
 

@@ -9,10 +9,10 @@ import os
 import stat
 
 from _swarm_files import prepared, volumes
-from _swarm_root import ROOT
+from _swarm_root import ROOT, WORK
 
-# Where the working directory is in every sandbox, what was sent, and the upper layer.
-WORK, SENT, LAYER = f"{ROOT}/work", f"{ROOT}/sent", f"{ROOT}/changes"
+# What was sent, and the upper layer.
+SENT, LAYER = f"{ROOT}/sent", f"{ROOT}/changes"
 
 # Python's compiled files, and the state of a map's worker.
 _GENERATED = ("__pycache__", ".swarm-map")

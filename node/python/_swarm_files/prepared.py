@@ -7,7 +7,7 @@ import json
 import os
 import stat
 
-from _swarm_root import ROOT
+from _swarm_root import ROOT, WORK
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 # Every image shares this directory with the sandbox.
 _LIST = f"{ROOT}/dev/shm/.swarm-prepared"
-_WORK, _IMAGE = f"{ROOT}/work", "/image"
+_IMAGE = "/image"
 
 
 def record(changed: dict[str, tuple[int, ...]], deleted: list[str]) -> int:
@@ -27,7 +27,7 @@ def record(changed: dict[str, tuple[int, ...]], deleted: list[str]) -> int:
     earlier = _marks()
     with open(_LIST, "w") as file:
         json.dump({**earlier, **listed}, file)
-    return sum(path.startswith(f"{_WORK}/") and len(mark) > 1 and "/__pycache__/" not in path for path, mark in listed.items())
+    return sum(path.startswith(f"{WORK}/") and len(mark) > 1 and "/__pycache__/" not in path for path, mark in listed.items())
 
 
 def mark_of(path: str) -> list[int] | None:

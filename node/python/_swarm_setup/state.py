@@ -10,7 +10,7 @@ import stat
 from collections.abc import Iterable
 
 from _swarm_files import image, volumes
-from _swarm_root import ROOT
+from _swarm_root import ROOT, WORK
 
 # Ray and Swarm write these meanwhile.
 OWN = frozenset(f"{ROOT}/ray/{name}" for name in ("t", "token", ".ray-is-up", ".needs-helpers", "dashboard-wanted"))
@@ -22,13 +22,13 @@ Mark = tuple[int, ...]
 
 def scan(second_mounts: Iterable[str] = ()) -> dict[str, Mark]:
     """Looks at every writable mount, so it needs no overlay and misses no place."""
-    mounts = {**_mounts(), **dict.fromkeys([*volumes.mount_points(), *second_mounts], False)}
+    mounts = {**_mounts(), **dict.fromkeys([*volumes.mount_points(), *(set(second_mounts) - {WORK})], False)}
     # The image has the sandbox's mounts a second time.
     ignored = ("/proc/", "/sys/", "/dev/", "/etc/", f"{image.ROOT}/")
     folders = [
         path
         for path, is_writable in mounts.items()
-        if is_writable and path not in ("/proc", "/sys", "/dev") and (path in ("/dev/shm", f"{ROOT}/work") or not path.startswith(ignored))
+        if is_writable and path not in ("/proc", "/sys", "/dev") and (path in ("/dev/shm", WORK) or not path.startswith(ignored))
     ]
     marks: dict[str, Mark] = {}
     while folders:

@@ -98,6 +98,11 @@ function hasInlineMetadata(file: string): boolean {
 
 /** Maps a local path into the sandbox: `/home/ann/project/train.py` becomes `/work/train.py`. */
 export function toSandboxPath(word: string, folder: string): string {
+  // Providers take every `/work/…` for a path into the upload, so a project below `/work` can leave none as it is.
+  if (folder.startsWith(`${SandboxPaths.work}/`) && word.startsWith(`${SandboxPaths.work}/`)) {
+    if (isWithin(word, folder)) return SandboxPaths.work + word.slice(folder.length)
+    if (existsSync(word.split('/', 3).join('/'))) return `/${word}`
+  }
   if (!isAbsolute(word) || folder === '/' || !existsSync(word)) return word
   for (const [path, root] of [
     [word, folder],

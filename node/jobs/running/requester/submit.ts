@@ -51,6 +51,7 @@ import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf, pathVariablesOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import { inPlaceProblem } from '../../fields/in-place.ts'
 import { localMountsOf } from '../../fields/local-paths.ts'
@@ -309,7 +310,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
     setupInputs = []
   } = submission
   const subdir = submission.repository?.subdir ?? ''
-  const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => join(SandboxPaths.work, subdir, folder))].filter(
+  const modules = [pythonPathOf(submission), ...modulesIn.map((folder) => join(SandboxPaths.work, subdir, folder))].filter(
     Boolean
   )
   return {
@@ -334,7 +335,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       stdin: submission.stdin,
       pathVariables: pathVariablesOf(submission)
     }),
-    ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
+    ...(modules.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }
 }
 
@@ -352,6 +353,15 @@ function withStrict(submission: JobSubmission): JobSubmission {
     needs: withFeature(needs, Feature.strict),
     packages: packages && { ...packages, isOptional: false }
   }
+}
+
+/** Providers take `/work` in PYTHONPATH for the upload, also if the project's own path begins with it. */
+function pythonPathOf({ env, shellEnv, localPaths }: JobSubmission): string | undefined {
+  const { project = '' } = localPaths ?? {}
+  const isTranslated = [shellEnv].flat().includes('PYTHONPATH')
+  if (isTranslated || !project.startsWith(`${SandboxPaths.work}/`)) return env['PYTHONPATH']
+  const inUpload = (path: string): string => (isWithin(path, project) ? SandboxPaths.work + path.slice(project.length) : path)
+  return env['PYTHONPATH']?.split(':').map(inUpload).join(':')
 }
 
 /** Lets providers start Ray on demand, unless the job specifies a Ray version or appears to use Ray. */

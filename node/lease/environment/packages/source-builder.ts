@@ -42,8 +42,8 @@ export interface BuildSandbox {
   /** The prefix of all paths in a sandbox without mounts. It differs between members, so the lock omits it. */
   root: string
   workDir: string
-  /** The project's directory below `workDir`. */
-  subdir?: (() => Promise<string>) | undefined
+  /** Where the upload is once the job's paths are mounted, and the project's directory below it. */
+  projectPlace?: (() => Promise<{ workDir: string; subdir: string }>) | undefined
   /** A directory for files that are not results of the job. */
   scratchDir: string
   /** Resolves once the sandbox can run commands. */
@@ -116,7 +116,7 @@ export class SourceBuilder {
   #overridesUrls = false
   /** Whether the project's build failed to detect its own version, and so needs a dummy one. */
   #lacksVersion = false
-  #subdir = ''
+  #place: { workDir: string; subdir: string } | undefined
   #hasTriedSplit = false
   /** Requirements that override what packages declare for their dependencies. */
   readonly #overrides: string[] = []
@@ -128,7 +128,7 @@ export class SourceBuilder {
 
   /** Adds the packages that were uploaded with the job to every resolution. */
   async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
-    if (supplied.length > 0) this.#subdir = (await this.#sandbox.subdir?.()) ?? ''
+    if (supplied.length > 0) this.#place = await this.#sandbox.projectPlace?.()
     this.#sdists = sdists
     this.hasUsedJobFiles ||= supplied.length > 0
     for (const each of supplied) {
@@ -396,7 +396,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
   }
 
   get #projectDir(): string {
-    return posix.join(this.#sandbox.workDir, this.#subdir)
+    return posix.join(this.#place?.workDir ?? this.#sandbox.workDir, this.#place?.subdir ?? '')
   }
 
   #urlOf({ kind, path }: Supplied): string {
@@ -429,7 +429,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
    * job's results.
    */
   async #run(progress: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
-    const { workDir, scratchDir, run } = this.#sandbox
+    const { workDir, scratchDir, run } = { ...this.#sandbox, ...this.#place }
     const sent = singleQuoted(`${workDir}/${SENT_FOLDER}`)
     const start = `BUILD=${singleQuoted(scratchDir)}; mkdir -p "$BUILD/tmp" && cd "$BUILD" || exit 1
 export UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never UV_CACHE_DIR="$BUILD/cache" UV_LINK_MODE=copy UV_NO_WRAP=1 NO_COLOR=1

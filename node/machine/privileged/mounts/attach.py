@@ -418,9 +418,14 @@ def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_p
     move_into(sandbox, {})
     if root == "/" and os.path.islink("/var/tmp") and any(is_within(path, "/var/tmp") for path in (project, home)):
         bind_var_tmp()
-    if home:
-        tree = clone_opened(make_folder_below("/", JOB_HOME, uid))
-        cover(make_mount_point(root, home, uid, is_closed=True), home, tree, host_paths, uid)
+    if project.startswith("/work/"):
+        if root != "/":
+            move_work("/", project, "", [], uid)
+        move_work(root, project, home, host_paths, uid)
+        return
+    attach_home(root, home, host_paths, uid)
+    if project == "/work":
+        return
     place = make_mount_point(root, project, uid, is_closed=True)
     may_hide_image = home and root != "/"
     if not may_hide_image and os.listdir(place):
@@ -429,6 +434,24 @@ def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_p
     # Makes the two mounts peers, so that both get the volumes and shared directories that are mounted later.
     set_attributes(work, b"", AT_EMPTY_PATH, propagation=SHARED)
     move_mount(clone_opened(work, AT_RECURSIVE), place)
+
+
+def attach_home(root: str, home: str, host_paths: list, uid: int) -> None:
+    if home:
+        tree = clone_opened(make_folder_below("/", JOB_HOME, uid))
+        cover(make_mount_point(root, home, uid, is_closed=True), home, tree, host_paths, uid)
+
+
+def move_work(root: str, project: str, home: str, host_paths: list, uid: int) -> None:
+    """Covers /work with read-only directories that lead to `project`, and mounts the job's files there."""
+    work = clone_opened(open_below(root, "/work"), AT_RECURSIVE)
+    parents = new_mount("tmpfs", {"mode": "755", "size": "1m"})
+    move_mount(parents, open_below(root, "/work"))
+    # `_swarm_root.py` reads it.
+    os.symlink(project, ".swarm-project", dir_fd=parents)
+    attach_home(root, home, host_paths, uid)
+    move_mount(work, make_mount_point(root, project, uid, is_closed=True))
+    set_attributes(parents, b"", AT_EMPTY_PATH, READ_ONLY)
 
 
 def bind_var_tmp() -> None:

@@ -10,13 +10,16 @@ test('a job can have the usual places of projects and home directories', (t) => 
     ['/var/home/ann/project', '/var/home/ann'],
     ['/run/media/ann/disk', '/home/ann'],
     ['/workspace', '/root'],
+    ['/work', '/root'],
+    ['/work/ann/project', '/work/ann'],
+    ['/data/ann/project', '/data/ann'],
     ['/home/ann/data', '/home/anna']
   ] as const)
     t.is(localMountsProblem({ project, home }), undefined, project)
 })
 
 test("neither path can cover the system's or Swarm's directories", (t) => {
-  const taken = '/ /tmp /var /var/tmp /run /usr /usr/src/x /etc/x /proc/1 /dev/shm /work /work/x /data/ann /ray/output'
+  const taken = '/ /tmp /var /var/tmp /run /usr /usr/src/x /etc/x /proc/1 /dev/shm /work /work/x /data /ray/output'
   for (const path of taken.split(' ')) {
     t.regex(localMountsProblem({ project: path }) ?? '', /^the project .*, which the sandbox uses$/, path)
     t.regex(localMountsProblem({ project: '/srv/a', home: path }) ?? '', /^the home directory .* uses$/, path)

@@ -14,26 +14,38 @@ export interface LocalMounts {
 /** The system's and Swarm's directories. Neither they nor anything in them may be covered. */
 const RESERVED_TREES = [
   ...'/bin /dev /etc /lib /lib32 /lib64 /libx32 /proc /sbin /sys /usr'.split(' '),
-  ...'/changes /data /env /env-changes /image /image-changes /layer /ray /runtime /sent /ssh /swarm /work'.split(' ')
+  ...'/changes /env /env-changes /image /image-changes /layer /ray /runtime /sent /ssh /swarm'.split(' ')
 ]
 /** These have to stay visible, but have room for other directories. */
-const RESERVED_PARENTS = ['/', '/run', '/tmp', '/var', '/var/tmp']
+const RESERVED_PARENTS = ['/', '/data', '/run', '/tmp', '/var', '/var/tmp']
+const WORK = '/work'
 const MAX_PATH_BYTES = 1024
 
 /** Why no sandbox can have these mounts. The text repeats a path only if it is safe to print. */
 export function localMountsProblem({ project, home }: LocalMounts): string | undefined {
   const problem = pathProblem('project', project)
-  if (problem !== undefined || home === undefined) return problem
+  if (problem !== undefined) return problem
+  // A job that does not run in place starts in `/work`.
+  if (home === undefined) return isWithin(project, WORK) ? inUse('project', project, WORK) : undefined
   if (isWithin(home, project))
     return `the project ${project} ${home === project ? 'is' : 'contains'} the home directory`
-  return pathProblem('home directory', home)
+  const isInTheWay = home === WORK || (isWithin(home, WORK) && workPathOf({ project, home }) === WORK)
+  return pathProblem('home directory', home) ?? (isInTheWay ? inUse('home directory', home, WORK) : undefined)
+}
+
+/** Where the sandbox has the upload. A project below `/work` takes that directory over, so it is only at its own path. */
+export function workPathOf(mounts: LocalMounts | undefined): string {
+  return mounts !== undefined && isWithin(mounts.project, WORK) ? mounts.project : WORK
+}
+
+function inUse(label: string, path: string, tree: string): string {
+  return `the ${label} ${path === tree ? 'is' : `${path} is in`} ${tree}, which the sandbox uses`
 }
 
 function pathProblem(label: string, path: string): string | undefined {
   if (path !== posix.resolve('/', path)) return `the path of the ${label} is not absolute and normalized`
   if (/\p{Cc}/u.test(path) || !path.isWellFormed()) return `the path of the ${label} has unprintable characters`
   if (Buffer.byteLength(path) > MAX_PATH_BYTES) return `the path of the ${label} has more than ${MAX_PATH_BYTES} bytes`
-  if ([...RESERVED_PARENTS, ...RESERVED_TREES].includes(path)) return `the ${label} is ${path}, which the sandbox uses`
-  const tree = RESERVED_TREES.find((each) => isWithin(path, each))
-  return tree && `the ${label} ${path} is in ${tree}, which the sandbox uses`
+  const tree = RESERVED_PARENTS.includes(path) ? path : RESERVED_TREES.find((each) => isWithin(path, each))
+  return tree && inUse(label, path, tree)
 }

@@ -2,13 +2,16 @@
  * Gives a job its user's paths. Programs store absolute paths in databases, pickles and links, so the upload is also
  * mounted where it lies on the user's machine. A job that runs in place gets the user's home directory too.
  */
+import { chmod, mkdir } from 'node:fs/promises'
+import { join, relative } from 'node:path'
 import { shownName } from '../../../../files/archive/byte-names.ts'
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { hasAbility } from '../../../../machine/privileged/abilities.ts'
-import { pathsOverlap } from '../../../../machine/privileged/host/within.ts'
-import type { LocalMounts } from '../../../../machine/privileged/mounts/local-paths.ts'
+import { isWithin, pathsOverlap } from '../../../../machine/privileged/host/within.ts'
+import { type LocalMounts, workPathOf } from '../../../../machine/privileged/mounts/local-paths.ts'
 import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import { SandboxPaths } from '../../../sandbox/spec.ts'
 import { mountPath } from '../../../volumes/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
@@ -19,6 +22,8 @@ export interface LeaseLocalPathsOptions
     Pick<LeaseWorkOptions, 'privileged'>,
     Pick<LeaseParts, 'program' | 'image' | 'files'> {
   canMountPaths: boolean
+  /** The host's directory that the sandbox has at `/data`. */
+  dataFolder: () => string | undefined
 }
 
 export class LeaseLocalPaths {
@@ -30,6 +35,16 @@ export class LeaseLocalPaths {
 
   constructor(options: LeaseLocalPathsOptions) {
     this.#options = options
+  }
+
+  /** Where the sandbox has the upload, once `mount` has resolved. */
+  get workPath(): string {
+    return workPathOf(this.mounted)
+  }
+
+  async plannedWorkPath(): Promise<string> {
+    const { program, canMountPaths } = this.#options
+    return workPathOf(canMountPaths ? (await program.fields()).localMounts : undefined)
   }
 
   /** Call it once `/work` and the image are mounted. Only a job that runs in place fails if a mount does. */
@@ -72,6 +87,18 @@ export class LeaseLocalPaths {
     throw new LayerError(LayerErrorCode.failed, `${problem}: ${advice}`, { reasonCode: ReasonCode.mount })
   }
 
+  /** The sandbox has `/data` read-only, so a mount point in it is made from outside. */
+  async #makeRoomInData(path: string): Promise<void> {
+    const { info, dataFolder } = this.#options
+    const folder = dataFolder()
+    if (!isWithin(path, SandboxPaths.data) || folder === undefined) return
+    const names = relative(SandboxPaths.data, path).split('/')
+    if (info()?.data?.some(({ name }) => name === names[0]))
+      throw new Error(`the dataset ${names[0]} is in the way, unless you give it another name`)
+    await mkdir(join(folder, ...names), { recursive: true })
+    for (const at of names.keys()) await chmod(join(folder, ...names.slice(0, at + 1)), 0o755)
+  }
+
   async #attach(mounts: LocalMounts): Promise<void> {
     const { privileged, name, program, image, files } = this.#options
     const { project, home } = mounts
@@ -82,6 +109,7 @@ export class LeaseLocalPaths {
       const volume = (await program.volumes()).find(({ path }) => pathsOverlap(mountPath(path, jobHome), project))
       if (volume !== undefined) throw new Error(`volume ${volume.name} overlaps it`)
     }
+    for (const path of [project, home ?? '']) await this.#makeRoomInData(path)
     await privileged.attachLocalPaths(name, mounts)
     for (const path of home === undefined ? [] : [home, project])
       if (image.hasFilesIn(path))
