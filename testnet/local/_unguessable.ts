@@ -10,7 +10,7 @@ export const TASKS_ON_ALL_NODES = unguessable(`
 import os
 if os.environ.get("SWARM_NODE_RANK", "0") != "0":
     raise SystemExit
-print("started before:", os.path.exists(os.path.expanduser("~/t/session_latest")), flush=True)
+print("started before:", os.path.exists(os.environ["SWARM_OUTPUT"] + "/../t/session_latest"), flush=True)
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
 

@@ -274,7 +274,7 @@ for node in ray.nodes():
   t.is(installed.code, 0, installed.stderr)
   const log = readFileSync(join(output, 'log.txt'), 'utf8')
   t.regex(log, /^script ran$/m)
-  t.is(log.match(/^member \/work\/lib\/mine\.py 3$/gm)?.length, 2)
+  t.is(log.split('\n').filter((line) => line === `member ${dir}/lib/mine.py 3`).length, 2)
   t.deepEqual(
     globSync('*/*', { cwd: output }).map((path) => basename(path)),
     ['rewritten.txt']

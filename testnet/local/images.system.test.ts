@@ -75,7 +75,7 @@ sys.exit(3)
     ...['--', 'python3', 'main.py']
   )
   t.is(code, 3, stderr)
-  t.regex(stdout, /entered\n.*\/work plain hello from the registry/)
+  t.regex(stdout, new RegExp(`entered\n.*${folder} plain hello from the registry`))
   const provider = stage.providers.find(({ name }) => existsSync(join(output, name)))
   t.is(readFileSync(join(output, provider?.name ?? '', 'made.txt'), 'utf8'), 'made inside')
 })
@@ -104,7 +104,7 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
   ] as const) {
     const output = stage.output()
     const flags = ['--memory', '800MB', '--output', output, '--image', image, '--data', `set=${stage.folder('pass')}`]
-    const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, ...words)
+    const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', '--no-in-place', ...flags, ...words)
     t.is(code, 0, stdout + stderr)
     for (const line of [start, `sees ${own.join(' ')}`, 'data /data/set/main.py /data/table'])
       t.true(stdout.includes(`${line}\n`), stdout)
@@ -270,7 +270,7 @@ it(`${NEEDS} its requester gets into the image with a shell and with copies, alt
   const job = await running.job()
   await stage.waitForJobEvent(requester, job, 'job:started')
   const look = await stage.swarm(requester, 'job', 'exec', job, '--', 'sh', '-c', 'cat /etc/greeting; pwd; id -un')
-  t.is(look.stdout, 'hello from the registry\n/work\njob\n', look.stderr)
+  t.is(look.stdout, `hello from the registry\n${args.at(-1)}\njob\n`, look.stderr)
   const copy = join(stage.dir, 'greeting')
   const { code, stderr } = await stage.swarm(requester, 'job', 'copy', `${job}:/etc/greeting`, copy)
   t.is(code, 0, stderr)

@@ -87,7 +87,7 @@ if os.environ["SWARM_NUM_NODES"] == "2":
 })
 
 it(`${NEEDS} a job whose workers can be replaced has Ray from the beginning`, async (t) => {
-  const program = 'import os; print("started:", os.path.exists(os.path.expanduser("~/t/session_latest")))'
+  const program = 'import os; print("started:", os.path.exists(os.environ["SWARM_OUTPUT"] + "/../t/session_latest"))'
   t.regex(await run(t, program, '--nodes', '2', '--min-nodes', '1'), /started: True$/m)
 })
 
@@ -108,8 +108,8 @@ import os, socket, time
 first = (os.environ["MASTER_ADDR"], int(os.environ["MASTER_PORT"]))
 if os.environ["SWARM_NODE_RANK"] == "1":
     # Ray cannot make its directory here.
-    os.rename(os.path.expanduser("~/t"), os.path.expanduser("~/moved"))
-    open(os.path.expanduser("~/t"), "w").close()
+    os.rename("/ray/t", "/ray/moved")
+    open("/ray/t", "w").close()
     while (connection := socket.socket()).connect_ex(first) != 0:
         time.sleep(0.05)
     connection.recv(1)

@@ -73,6 +73,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
     shell: process.env,
     hasRepository: flags['repository'] === true,
+    hadLocalPaths: view.inPlace === true,
     included: [flags['include'] ?? []].flat().map(String),
     added: [flags['with']].flat(),
     ignoresLocal: flags['ignoreLocal'] === true || flags['requirements'] === 'none',

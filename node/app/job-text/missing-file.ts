@@ -24,6 +24,8 @@ export interface LocalFiles {
   dir: string
   /** The job's `--repository` and `--include`. */
   hasRepository?: boolean
+  /** Whether the job ran in place. */
+  hadLocalPaths?: boolean
   included?: readonly string[]
   /** The names of the job's datasets. */
   datasets: readonly string[]
@@ -55,7 +57,7 @@ async function adviceFor(errorPath: string, local: LocalFiles): Promise<string |
     return isDatasetCandidate(path)
       ? `${path} is outside the working directory, so it was not uploaded: ${datasetAdvice(path)}`
       : undefined
-  if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
+  if (local.hadLocalPaths !== true && isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
     return `${errorPath} is a path of this machine, and the job runs in ${SandboxPaths.work}: use \`${relativePath || '.'}\``
   if (existsSync(path)) return await unsentFileAdvice(path, root, local)
   return pathBelow(dir, path) === undefined ? undefined : applyAdvice(relativePath, earlier)
@@ -66,7 +68,7 @@ async function adviceFor(errorPath: string, local: LocalFiles): Promise<string |
  * is the home directory.
  */
 function localPath(errorPath: string, dir: string, uploaded: string): string {
-  if (errorPath.startsWith(`${dir}/`)) return resolve(errorPath)
+  if (errorPath.startsWith(`${uploaded}/`)) return resolve(errorPath)
   if (errorPath.startsWith(`${SandboxPaths.work}/`)) return join(uploaded, errorPath.slice(SandboxPaths.work.length))
   if (errorPath.startsWith(`${SandboxPaths.ray}/`)) return join(homedir(), errorPath.slice(SandboxPaths.ray.length))
   return resolve(dir, errorPath)

@@ -212,7 +212,9 @@ export class Collector {
     const members = rows
       .filter(({ missing, kept }) => !missing && kept === undefined)
       .map(async ({ folder, sha256 }) => ({ folder, files: await files.listing(job, sha256) }))
-    return await findUnshared(await Promise.all(members), errorLinesOf?.(job) ?? [], files.get(job)?.comparison?.subdir)
+    const { localPaths, comparison } = files.get(job) ?? {}
+    const inWork = (line: string): string => (localPaths ? line.replaceAll(`${localPaths.project}/`, '/work/') : line)
+    return await findUnshared(await Promise.all(members), (errorLinesOf?.(job) ?? []).map(inWork), comparison?.subdir)
   }
 
   /**
