@@ -33,7 +33,7 @@ _CACHES = {
 }
 # What Swarm, Ray and other tools write unasked: their settings, histories, locks and temporary files.
 _RUNTIME_FILES = {
-    HOME: r"\.swarm-.*|\.(ray|config|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
+    HOME: r"\.swarm-.*|sky_workdir|\.(ray|config|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
     r"|\.keras/keras\.json|\.ssh/known_hosts.*|\.local/(state|share/jupyter)",
     TMP: r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|slurm-\w{8}|\.graphviz-plugins"
     r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|checkpoint_tmp_[0-9a-f]{32}.*"

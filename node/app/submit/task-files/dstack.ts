@@ -199,7 +199,7 @@ function directoryLines(task: Conversion, { repos, files, working_dir: workingDi
   else if (isSet(workingDir) && (!/^[/~]/.test(workingDir) || (task.hasImage && uploadedDir === undefined))) {
     task.startDir = workingDir
     lines.push(`mkdir -p ${remotePath(workingDir)} && cd ${remotePath(workingDir)} || exit`)
-  } else if (isSet(workingDir)) task.notes.push(`the working directory is /work instead of ${workingDir}`)
+  } else if (isSet(workingDir)) task.notes.push(`the working directory is the upload instead of ${workingDir}`)
   const mounts = (files ?? []).flatMap((mapping, index): Mount[] => {
     if (mapping === rootMapping) return []
     const [from, to] = pathsOf(mapping)
