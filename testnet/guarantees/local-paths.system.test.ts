@@ -129,7 +129,7 @@ async function lacksLocalPath(t: ExecutionContext, row: Row, name: string): Prom
 
 /** A test cannot put a project there, so the submission only claims these paths. */
 async function runsBelowSandboxFolders(t: ExecutionContext, row: Row, name: string): Promise<void> {
-  const script = `echo "$(pwd -P) $HOME" $(ls | grep -v swarm-results) $(cat prepared.txt) > seen.txt
+  const script = `echo "$(pwd -P) $HOME" $(ls --ignore=swarm-results) $(cat prepared.txt) > seen.txt
 echo cached > cache/file; echo notes > ~/notes.txt`
   const placed = network.flagsOf(row).map((flag) => flag.slice('--'.length).split('='))
   for (const [at, [project, home]] of [
