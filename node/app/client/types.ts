@@ -277,12 +277,14 @@ export interface ProgramJob {
               constraints?: Array<string> | undefined
               direct?: Array<string> | undefined
               unnamed?: Array<string> | undefined
+              isAdvisory?: boolean | undefined
             }>
           | undefined
         python?:
           | Array<{
               from: string
               range: string
+              isAdvisory?: boolean | undefined
             }>
           | undefined
         computed?:
@@ -293,6 +295,15 @@ export interface ProgramJob {
           | undefined
         overridden?: Array<string> | undefined
         known?: Array<string> | undefined
+        notes?: Array<string> | undefined
+        local?:
+          | {
+              python: string
+              versions: Record<string, string>
+              hasProject: boolean
+              isConda: boolean
+            }
+          | undefined
       }
     | undefined
   /** how the job differs from the user's Python environment, and what its scripts call that environment */
@@ -740,7 +751,7 @@ export interface JobState {
   /** what the program did that can make its result wrong, even with exit code 0 */
   hazards?:
     | Array<{
-        /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added */
+        /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
         code: string
         path?: string | undefined
         warning: string
@@ -4119,7 +4130,7 @@ export interface Operations {
       /** what the program did that can make its result wrong, even with exit code 0 */
       hazards?:
         | Array<{
-            /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; more codes may be added */
+            /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
             code: string
             path?: string | undefined
             warning: string

@@ -8,7 +8,7 @@ import re
 def mount_points() -> frozenset[str]:
     """The job's volumes, and the shared directories that the lead holds."""
     rows = _mounts()
-    volumes = (row[4] for row in rows if "idmapped" in row[5] and re.search(r"/[0-9a-f-]{36}/files$", row[3]))
+    volumes = (row[4] for row in rows if re.search(r"/[0-9a-f-]{36}/files$", row[3]))
     return frozenset(map(_unescaped, volumes)) | _shared(rows)
 
 
