@@ -172,8 +172,7 @@ activation = { scripts = ["on.sh"], env = { A = "$PIXI_PROJECT_ROOT/$C", B = "fi
   const args = stage.program(program, ['--nodes', '2', '--per-node', '--ray', 'none', '-e', 'B=flag'], { ray: true })
   const dir = args[args.indexOf('--working-dir') + 1]!
   const files = { 'pixi.lock': JSON.stringify(lock), 'pixi.toml': manifest, 'on.sh': 'export C=script' }
-  for (const [name, text] of Object.entries(files))
-    writeFileSync(join(dir, name), text)
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(dir, name), text)
   const { stdout, stderr } = await stage.swarm(stage.requester, ...args)
   t.deepEqual(stdout.match(/seen .*/g), Array(2).fill(`seen 6 v0 job /ray/conda/tool ${dir}/script flag`), stderr)
   t.regex(stderr, /packages +those of pixi.lock, which is out of date \(it lacks tiny>=1\)/)

@@ -85,7 +85,13 @@ export interface PackOutputOptions extends ResultFolders {
 /** How to start the packer in the sandbox. It runs as the job's user. */
 export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>, root = ''): ExecSpec {
   const { maxBytes, withoutWork = '', workdir = '', home = '' } = options
-  const folders = [SandboxPaths.output, options.work ?? SandboxPaths.work, SandboxPaths.swarm, SandboxPaths.sent, SandboxPaths.changes]
+  const folders = [
+    SandboxPaths.output,
+    options.work ?? SandboxPaths.work,
+    SandboxPaths.swarm,
+    SandboxPaths.sent,
+    SandboxPaths.changes
+  ]
   const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
   const packerConfig = {
     package: swarm,

@@ -140,7 +140,13 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
-  const localPaths: LeaseLocalPaths = new LeaseLocalPaths({ ...context, program, image, files, dataFolder: () => data?.folder })
+  const localPaths: LeaseLocalPaths = new LeaseLocalPaths({
+    ...context,
+    program,
+    image,
+    files,
+    dataFolder: () => data?.folder
+  })
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
@@ -201,7 +207,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(stepTimes.route)
   jobApi.mesh.add(stepTimes.meshRoute)
   const buildCache = new BuildCache({ ...context, program })
-  const projectPlace = async () => ({ workDir: context.root + (await localPaths.plannedWorkPath()), subdir: (await program.fields()).subdir })
+  const projectPlace = async () => ({
+    workDir: context.root + (await localPaths.plannedWorkPath()),
+    subdir: (await program.fields()).subdir
+  })
   const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root, projectPlace)
   const hub = addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined

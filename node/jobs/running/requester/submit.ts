@@ -310,9 +310,10 @@ function envOf(submission: JobSubmission): Record<string, string> {
     setupInputs = []
   } = submission
   const subdir = submission.repository?.subdir ?? ''
-  const modules = [pythonPathOf(submission), ...modulesIn.map((folder) => join(SandboxPaths.work, subdir, folder))].filter(
-    Boolean
-  )
+  const modules = [
+    pythonPathOf(submission),
+    ...modulesIn.map((folder) => join(SandboxPaths.work, subdir, folder))
+  ].filter(Boolean)
   return {
     ...omitUndefined({
       SWARM_NOTE: note,
@@ -360,7 +361,8 @@ function pythonPathOf({ env, shellEnv, localPaths }: JobSubmission): string | un
   const { project = '' } = localPaths ?? {}
   const isTranslated = [shellEnv].flat().includes('PYTHONPATH')
   if (isTranslated || !project.startsWith(`${SandboxPaths.work}/`)) return env['PYTHONPATH']
-  const inUpload = (path: string): string => (isWithin(path, project) ? SandboxPaths.work + path.slice(project.length) : path)
+  const inUpload = (path: string): string =>
+    isWithin(path, project) ? SandboxPaths.work + path.slice(project.length) : path
   return env['PYTHONPATH']?.split(':').map(inUpload).join(':')
 }
 

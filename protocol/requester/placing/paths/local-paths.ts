@@ -1,11 +1,11 @@
 /** A job that runs in place prefers providers that can mount its user's paths. The others are a last resort. */
-import { mountsPaths } from '../../fit/features.ts'
-import type { JobSpec } from '../../job-spec.ts'
-import { GOSSIP_GRACE_MS } from '../../limits.ts'
-import type { ReceivedBid } from '../../market/bid.ts'
-import type { Job } from '../job.ts'
-import type { Transition } from '../transition.ts'
-import { isAwaited } from './answers.ts'
+import { mountsPaths } from '../../../fit/features.ts'
+import type { JobSpec } from '../../../job-spec.ts'
+import { GOSSIP_GRACE_MS } from '../../../limits.ts'
+import type { ReceivedBid } from '../../../market/bid.ts'
+import type { Job } from '../../job.ts'
+import type { Transition } from '../../transition.ts'
+import { isAwaited } from '../answers.ts'
 
 export function lacksPaths({ inPlace }: Pick<JobSpec, 'inPlace'>, { bid }: ReceivedBid): boolean {
   return inPlace === true && !mountsPaths(bid.versions)

@@ -1,7 +1,7 @@
 import test from 'ava'
-import { Feature } from '../../fit/features.ts'
-import { GOSSIP_GRACE_MS } from '../../limits.ts'
-import { bidOf, Script, specOf, submitOf, versions } from '../_script.ts'
+import { Feature } from '../../../fit/features.ts'
+import { GOSSIP_GRACE_MS } from '../../../limits.ts'
+import { bidOf, Script, specOf, submitOf, versions } from '../../_script.ts'
 
 const MOUNTING = bidOf({ versions: { ...versions, features: [Feature.inPlace] }, startWaitMs: 500 })
 
