@@ -83,9 +83,14 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
   return {
     result,
     complete: isWhole && !files.some((file) => isWanted(file) && isMissed(file, record)),
-    files: files.map(({ path, from, type, action, reason, error, questions }) =>
-      omitUndefined({ path, from, type, action, reason, error, questions })
-    ),
+    files: files.map(({ path, from, type, action, reason, error, questions }) => ({
+      path,
+      from,
+      type,
+      action,
+      ...omitUndefined({ reason, error }),
+      questions
+    })),
     deleted: files.flatMap(({ path, from }) => (from === '' ? relative(record.workingDir, path) : []))
   }
 }
