@@ -46,25 +46,25 @@ interface Row {
 }
 
 const ROWS: Record<string, Row> = {
-  'a pattern in the code': { code: 'glob.glob("data/*.csv")', names: 'data' },
-  'a joined path': { code: 'Path(__file__).parent / "data" / name', names: 'data' },
+  'a pattern in the code': { code: 'glob.glob("data/*.csv")', names: 'data/' },
+  'a joined path': { code: 'Path(__file__).parent / "data" / name', names: 'data/' },
   'a computed name': { code: 'load(f"{root}/epoch_{n}.pt")', names: 'weights/epoch_3.pt' },
   'the directory around a file': { command: ['python', 'main.py', '--from=weights'], names: 'weights/epoch_3.pt' },
-  'an imported module': { code: 'import other', names: 'data, RUN_MODE' },
+  'an imported module': { code: 'import other', names: 'data/, RUN_MODE' },
   'an ignored module': { code: 'import local_settings', names: 'local_settings.py' },
-  'a shell script': { command: ['sh', 'run.sh'], files: { 'run.sh': 'wc data/* $RUN_MODE' }, names: 'data, RUN_MODE' },
+  'a shell script': { command: ['sh', 'run.sh'], files: { 'run.sh': 'wc data/* $RUN_MODE' }, names: 'data/, RUN_MODE' },
   'a program after cd': {
     command: ['sh', '-c', 'cd lib && python a.py'],
     files: { 'lib/a.py': 'open("../data/a")' },
-    names: 'data'
+    names: 'data/'
   },
-  'a configuration': { code: 'main(config_path="conf")', files: { 'conf/a.yaml': 'dir: ./data' }, names: 'data' },
-  'a tool that may run any code': { command: ['pytest'], names: 'data, RUN_MODE' },
+  'a configuration': { code: 'main(config_path="conf")', files: { 'conf/a.yaml': 'dir: ./data' }, names: 'data/' },
+  'a tool that may run any code': { command: ['pytest'], names: 'data/, RUN_MODE' },
   'a link that leads out': { code: 'os.listdir("linked")', names: 'linked' },
   'an argument outside the project': { command: ['cat', '../corpus/a.txt'], names: '~/corpus/a.txt' },
   'the home in the code': { code: 'glob(expanduser("~/corpus/*.txt"))', names: '~/corpus' },
   'a file above': { subdir: 'weights', command: ['cat', '../labels.txt'], names: '../labels.txt' },
-  'a question that timed out': { code: READS_DATA, answer: silentNo(), names: 'data' },
+  'a question that timed out': { code: READS_DATA, answer: silentNo(), names: 'data/' },
   'a link, despite a yes for all projects': {
     code: `${READS_DATA}; os.listdir("linked")`,
     answer: { project: ALL, name: ALL, isAllowed: true },
@@ -83,8 +83,8 @@ const ROWS: Record<string, Row> = {
   '--shell-env': { code: 'os.environ["RUN_MODE"]', fields: { shellEnv: ['RUN_MODE'] } },
   '--env NAME=': { code: 'os.environ["RUN_MODE"]', fields: { env: ['RUN_MODE='] } },
   '--no-strict': { code: READS_DATA, fields: { strict: false } },
-  '.swarmignore': { code: `${READS_DATA}; open("~/corpus/a.txt")`, files: { '.swarmignore': 'data\n~/corpus\n' } },
-  '.swarmignore with !': { code: READS_DATA, files: { '.swarmignore': '!data\n' } },
+  '.swarmignore': { code: `${READS_DATA}; open("~/corpus/a.txt")`, files: { '.swarmignore': '/data/\n~/corpus\n' } },
+  '.swarmignore with !': { code: READS_DATA, files: { '.swarmignore': '!/data/\n' } },
   'an earlier no': { code: READS_DATA, answer: { isAllowed: false } },
   'a no for all projects': { code: READS_DATA, answer: { project: ALL, name: ALL, isAllowed: false } }
 }
@@ -134,7 +134,7 @@ test('a refusal has the ways to send and to decline, and --no-strict reports the
   const row = { code: 'import other' }
   const place = project(t, row)
   const error = await t.throwsAsync(submit(place, row), { instanceOf: UsageError })
-  t.regex(error.hint, /--include data --shell-env RUN_MODE.*list data in \.swarmignore, and add --env RUN_MODE=/)
+  t.regex(error.hint, /--include data --shell-env RUN_MODE.*list \/data\/ in \.swarmignore, and add --env RUN_MODE=/)
   t.true((await submit(place, { ...row, fields: { strict: false } })).includes(error.message))
 })
 
@@ -149,8 +149,8 @@ test('the clients are refused too, for each workload', async (t) => {
     (config) => requestedService({ job, folder }, { ...config, modelHub: undefined }, {})
   ]
   for (const request of requests) {
-    const error = await t.throwsAsync(request({ strict: true }), { instanceOf: UsageError, message: /names data,/ })
-    t.regex(error.hint, /list !data in \.swarmignore/)
+    const error = await t.throwsAsync(request({ strict: true }), { instanceOf: UsageError, message: /names data\/,/ })
+    t.regex(error.hint, /list !\/data\/ in \.swarmignore/)
     t.deepEqual((await request({ strict: false })).warnings, [error.message])
   }
 })

@@ -1,4 +1,5 @@
 /** Finds which of the things that a job lacks are named by its command or code. They must be sent or declined. */
+import { lstatSync } from 'node:fs'
 import { relative } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
@@ -27,8 +28,9 @@ export async function withNamed(project: ShellProject, missing: readonly Missing
     const { kind, name, paths = [] } = item
     if (kind === 'variable') return variables.has(name) ? [name] : []
     if (kind === 'repository') return isGitHistory(item) ? [] : above.map((path) => relative(dir, path))
-    const isNamed = paths.some((path) => mentions.has(path)) && !isDeclined(paths[0] ?? '', project)
-    return isNamed ? [item.fields.include ?? []].flat() : []
+    const [top] = paths
+    if (top === undefined || !paths.some((path) => mentions.has(path)) || isDeclined(top, project)) return []
+    return [relative(dir, top) + (lstatSync(top, { throwIfNoEntry: false })?.isDirectory() === true ? '/' : '')]
   }
   const outside = outer.filter((path) => !above.includes(path))
   return [
@@ -57,12 +59,12 @@ export function namedError(items: readonly Missing[], hasFlags = true): UsageErr
   const dataFlags = hasFlags ? datasets.map((path) => `--data NAME=${shellWord(path)}`) : []
   const toSend = [
     hasFlags && offered.length > 0 && `add ${recipeText({ flags: withMissing({}, offered) })}`,
-    !hasFlags && ignored.length > 0 && `list ${ignored.map((path) => `!${path}`).join(', ')} in .swarmignore`,
+    !hasFlags && ignored.length > 0 && `list ${ignored.map((path) => `!${anchored(path)}`).join(', ')} in .swarmignore`,
     datasets.length > 0 &&
       `add ${dataFlags.join(' ') || `${datasets.join(', ')} to \`data\``} and read it from $SWARM_DATA/NAME`
   ]
   const toDecline = [
-    paths.length > 0 && `list ${paths.join(', ')} in .swarmignore`,
+    paths.length > 0 && `list ${paths.map(anchored).join(', ')} in .swarmignore`,
     variables.length > 0 && `add ${variables.map((name) => `--env ${name}=`).join(' ')}`
   ]
   const listed = (ways: Array<string | false>): string => ways.filter(Boolean).join(', and ')
@@ -70,6 +72,11 @@ export function namedError(items: readonly Missing[], hasFlags = true): UsageErr
     namedText(items),
     `to send: ${listed(toSend)}; to decline: ${listed(toDecline)}; ${hasFlags ? '--no-strict' : '`strict: false`'} only reports`
   )
+}
+
+/** Without the slash, `data/` would also exclude `src/data/`. */
+function anchored(path: string): string {
+  return /^(\.\.)?\//.test(path) ? path : `/${path}`
 }
 
 function namesOf(items: readonly Missing[]): string[] {
