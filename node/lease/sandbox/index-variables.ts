@@ -1,3 +1,4 @@
+import { Feature } from '../../../protocol/fit/features.ts'
 import { JOB_API_URL } from './spec.ts'
 
 /** The provider's read-only package index. It is available once the job API is open. */
@@ -15,4 +16,13 @@ export function indexVariables(url: string = PACKAGE_INDEX_URL): Record<string, 
     UV_DEFAULT_INDEX: url,
     UV_HTTP_TIMEOUT: TIMEOUT_S
   }
+}
+
+/**
+ * Whether the index stays open while the program runs. Task files install packages anywhere, and their commands name
+ * the index. A Slurm array runs its command inside a map's worker.
+ */
+export function installsInProgram(job: { command?: string[] | undefined; features?: string[] | undefined } = {}): boolean {
+  const { command = [], features = [] } = job
+  return features.includes(Feature.slurm) || command.some((word) => word.includes(PACKAGE_INDEX_URL))
 }

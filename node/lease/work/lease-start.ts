@@ -3,6 +3,7 @@
  * before Ray is up where that is safe. `parts` holds the lease's components, and the mesh is the job's private network.
  */
 import type { Effect } from '../../../protocol/effects.ts'
+import { installsInProgram } from '../sandbox/index-variables.ts'
 import { PROJECT_VARIABLE } from '../sandbox/start-dir.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
@@ -131,7 +132,8 @@ export class LeaseStart {
 
   /** Whether the job's command is a shell, `make` or an installer, which may install packages. */
   get #mayInstallPackages(): boolean {
-    return /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(this.#options.lease.info()?.command?.[0] ?? '')
+    const info = this.#options.lease.info()
+    return installsInProgram(info) || /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(info?.command?.[0] ?? '')
   }
 
   async #prepare(env: Record<string, string>, inputs: Array<Promise<void>>): Promise<void> {

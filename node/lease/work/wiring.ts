@@ -33,6 +33,7 @@ import { LeasePorts } from './parts/ports.ts'
 import { BuildCache } from './parts/preparation/build-cache.ts'
 import { LeasePreparation } from './parts/preparation/preparation.ts'
 import { LeaseProgram } from './parts/program.ts'
+import { installsInProgram } from '../sandbox/index-variables.ts'
 import { LeaseProject } from './parts/preparation/project.ts'
 import { leasePython, type OtherPython } from './parts/python.ts'
 import { LeaseRay } from './parts/ray.ts'
@@ -168,9 +169,9 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(
     new PackageIndex({
       // The package index closes once the program runs: package names in requests could leak data from a job without
-      // egress.
+      // egress. A task file has no other place to install packages.
       access: () =>
-        options.info()?.isRunning === true && !setup.isPending
+        options.info()?.isRunning === true && !setup.isPending && !installsInProgram(options.info())
           ? undefined
           : options.layers?.indexAccess(parts.environment.indexes),
       isStranger: () => options.info()?.isStranger !== false,

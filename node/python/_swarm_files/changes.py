@@ -21,6 +21,7 @@ _CACHES = (".cache", ".ipynb_checkpoints")
 # The sign of a cache, which many programs put into theirs: https://bford.info/cachedir/
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
 _GIT_INDEX = ".git/index"
+_PACKAGE_INDEX = b"http://127.0.0.1:20080/pypi/"
 
 
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, has_caches=False):
@@ -65,7 +66,8 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                         folders.append((path + "/", before, in_layer and not is_moved))
                 elif stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
                     if before is None or not _is_same(entry.path, info, os.path.join(sent, path), before):
-                        if not (path == _GIT_INDEX and before is not None and _is_only_git_change(work, sent, layer)):
+                        is_git_noise = path == _GIT_INDEX and before is not None and _is_only_git_change(work, sent, layer)
+                        if not is_git_noise and not _is_providers_lock(entry):
                             yield path, info
                         continue
                 elif stat.S_ISCHR(info.st_mode):
@@ -120,6 +122,14 @@ def is_generated(folder):
 
 def is_cache(folder):
     return os.path.basename(folder) in _CACHES or is_generated(folder) or _is_tagged(folder)
+
+
+def _is_providers_lock(entry):
+    """Whether uv has written the provider's package index into a lock, which then works only in a job."""
+    if entry.name != "uv.lock" or not entry.is_file(follow_symlinks=False) or not os.access(entry.path, os.R_OK):
+        return False
+    with open(entry.path, "rb") as lock:
+        return _PACKAGE_INDEX in lock.read(1 << 20)
 
 
 def _is_only_git_change(work, sent, layer):

@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { withSlurm } from '../../../../protocol/fit/features.ts'
 import { CODE_FOLDER } from '../../../core/installation.ts'
+import { installsInProgram } from '../../../lease/sandbox/index-variables.ts'
 import { rankVariables } from '../../../lease/work/rank-variables.ts'
 import { fillCommand } from '../../../workloads/maps/inputs/placeholders.ts'
 import { readStepsFile } from '../pipeline/steps-file.ts'
@@ -222,6 +223,12 @@ for (const [line, reason] of [
     t.is(first?.exitCode, 1)
     t.regex(first?.stderr ?? '', reason)
   })
+
+test('the package index stays open for the commands of task files, and for no other', (t) => {
+  for (const text of ['run: pip install a', 'type: task\ncommands: [pip install a]', '#SBATCH -N1\npip install a'])
+    t.true(installsInProgram(readJobFile(printed(converted(t, text)), {})), text)
+  t.false(installsInProgram({ command: ['bash', '-c', 'pip install a'] }))
+})
 
 test('Slurm: an array is a map whose pieces write their own logs', async (t) => {
   const task = converted(t, '#SBATCH -a 1-7:3 -o logs/%3a.txt\necho $SLURM_ARRAY_TASK_ID $SLURM_ARRAY_TASK_COUNT {}')

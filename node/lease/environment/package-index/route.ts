@@ -32,7 +32,7 @@ export interface IndexAccess {
 }
 
 export interface PackageIndexOptions {
-  /** Undefined if the owner allows no environments, or the program has started. */
+  /** Undefined if the owner allows no environments, or the index has closed. */
   access: () => IndexAccess | undefined
   /** A stranger's job gets nothing from an index that needs the owner's login. */
   isStranger?: () => boolean
@@ -85,7 +85,7 @@ export class PackageIndex implements JobApiRoute {
   #access(): IndexAccess {
     const access = this.#options.access()
     if (access === undefined)
-      throw new JobApiRefusal(403, 'the package index is only open for --setup, on providers that build environments')
+      throw new JobApiRefusal(403, 'the package index is only open for --setup and task files, on providers that build environments')
     if (this.#downloadedBytes > access.maxBytes)
       throw new JobApiRefusal(403, `this provider lets a job download at most ${access.maxBytes} bytes of packages`)
     return access
@@ -125,7 +125,9 @@ export class PackageIndex implements JobApiRoute {
 
   async #sendFile(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const [, path = '', project, suffix = ''] = FILE_PATH.exec(pathOf(request)) ?? []
-    const found = project === undefined ? undefined : (await this.#list(project, signal)).get(path)
+    const listing = project === undefined ? undefined : await this.#list(project, signal)
+    // A lock names each file by its digest, also if this index lists none.
+    const found = listing?.get(path) ?? listing?.get(path.replace(/\w+(?=\/[^/]+$)/, 'any'))
     if (found === undefined || (suffix !== '' && !found.file['core-metadata']))
       throw new JobApiRefusal(404, 'the package index lists no such file; projects are at /pypi/simple/NAME/')
     const url = new URL(found.file.url)
