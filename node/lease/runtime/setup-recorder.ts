@@ -41,6 +41,8 @@ export class SetupRecorder {
     script: string
     inputs: string[]
     subdir?: string
+    /** Records the project's build instead of a script. Its snapshot applies while the files that it read are the same. */
+    isBuild?: boolean
     /** Their files are recorded only at Swarm's own paths, which every job has. */
     localPaths?: LocalMounts | undefined
   }): Promise<{ digest: string; missing: string[] }> {

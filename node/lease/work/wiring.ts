@@ -179,7 +179,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
   )
-  const project = new LeaseProject({ ...context, preparation, jobApi, network })
+  const buildCache = new BuildCache({ ...context, program })
+  const lock = async (): Promise<string> => await parts.environment.lock
+  const project = new LeaseProject({ ...context, preparation, jobApi, network, cache: buildCache,
+ surroundings: async () => ({ lock: await lock(), localPaths: localPaths.mounted }) })
   const check = new LeaseCheck({ ...context, preparation, project, program, jobApi, network })
   preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   preparation.add('project', project)
@@ -207,7 +210,6 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   )
   jobApi.own.add(stepTimes.route)
   jobApi.mesh.add(stepTimes.meshRoute)
-  const buildCache = new BuildCache({ ...context, program })
   const projectPlace = async () => ({
     workDir: context.root + (await localPaths.plannedWorkPath()),
     subdir: (await program.fields()).subdir
@@ -216,7 +218,6 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const hub = addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
-  const lock = async (): Promise<string> => await parts.environment.lock
   const shared = new LeaseShared({ ...context, localPaths, program, image, network, jobApi, files, reports })
   const setup = new LeaseSetup({
     ...context,

@@ -1,1 +1,1 @@
-"""Records and restores what the setup script of a job changes. It runs in the sandbox as the user of the job."""
+"""Records and restores what a job's setup script or the build of its project changes. It runs in the sandbox as the user of the job."""

@@ -13,6 +13,12 @@ from _swarm_files.changes import SENT, WORK
 from _swarm_root import ROOT
 from _swarm_setup.state import Mark
 
+# Builds search for such files, and nothing reports a search that found none. So a new one needs a new build.
+_SOURCE_NAME = re.compile(
+    r"\.(pyi?|pyx|pxd|pxi|[ch](c|h|pp|xx|\+\+)?|cuh?|hip|[fF](77|90|95)?|rs|go|zig|proto|cmake)$"
+    r"|/(pyproject\.toml|setup\.cfg|MANIFEST\.in|CMakeLists\.txt|Makefile|meson\.build|Cargo\.toml)$"
+)
+
 
 def matches(pattern: str, subdir: str) -> list[str]:
     path = os.path.join(SENT, subdir, pattern)
@@ -30,6 +36,15 @@ def digest(script: str, inputs: list[str], marks: dict[str, Mark], subdir: str =
     # make decides by times.
     files = [(path, content(path), 0 if inputs else _time(path)) for path in sorted(_below(tops))]
     return hashlib.sha256(ascii([files, sorted(_installed(marks))]).encode()).hexdigest()
+
+
+def build_digest(marks: dict[str, Mark], subdir: str) -> str:
+    """What a project's build depends on besides the files that it opens, which its snapshot lists."""
+    names = [path for path in _below([SENT]) if _SOURCE_NAME.search(path)]
+    sources = [(path, os.readlink(path) if os.path.islink(path) else "") for path in sorted(names)]
+    # These tell projects apart, so that one does not replace the snapshot of another.
+    manifests = [content(os.path.join(SENT, subdir, name)) for name in ("pyproject.toml", "setup.py")]
+    return hashlib.sha256(ascii([sources, manifests, sorted(_installed(marks))]).encode()).hexdigest()
 
 
 def content(path: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import stat
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
@@ -11,6 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
 from _swarm_files import prepared
 from _swarm_files.changes import WORK
 from _swarm_setup import inputs, snapshot, state
+from _swarm_setup.reads import ReadWatcher
 
 
 def answer(**fields: object) -> None:
@@ -26,10 +28,15 @@ def main() -> None:
     missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern, subdir)]
     # The files that the script names are inputs too, by either of their paths.
     script = setup["script"].replace(local_paths.get("project", WORK) + "/", WORK + "/")
-    answer(digest=inputs.digest(script, setup["inputs"], before, subdir), missing=missing)
+    is_build = setup.get("isBuild", False)
+    digest = inputs.build_digest(before, subdir) if is_build else inputs.digest(script, setup["inputs"], before, subdir)
+    folders = (path for path, mark in before.items() if path.startswith(f"{WORK}/") and stat.S_ISDIR(mark[0]))
+    watcher = ReadWatcher([WORK, *folders]) if is_build else None
+    answer(digest=digest, missing=missing)
     while json.loads(orders.readline()) == "restore":
         answer(isRestored=snapshot.restore(orders))
 
+    read = set() if watcher is None else watcher.stop()
     # Before the scan, since a process could write after it and then end.
     is_running = bool(state.orphans() - orphans)
     after = state.scan(local_paths.values())
@@ -38,11 +45,14 @@ def main() -> None:
     answer(files=prepared.record(changed, deleted))
 
     orders.readline()
-    if is_running:
+    if read is None:
+        raise snapshot.NotKept("the files that the build has read are unknown")
+    # Ray starts while the project is built.
+    if is_running and not is_build:
         raise snapshot.NotKept("the script left a process running")
     if state.ray_drivers() - drivers:
         raise snapshot.NotKept("the script used Ray")
-    made = snapshot.Snapshot(changed, deleted)
+    made = snapshot.Snapshot(changed, deleted, read)
     answer(sizeBytes=made.size)
     made.write(sys.stdout.buffer)
 

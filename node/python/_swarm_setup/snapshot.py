@@ -10,7 +10,7 @@ import json
 import os
 import shutil
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, BinaryIO
 
 from _swarm_files.changes import SENT, WORK
@@ -23,11 +23,11 @@ class NotKept(Exception):
 
 
 class Snapshot:
-    def __init__(self, changed: dict[str, Mark], deleted: list[str]) -> None:
+    def __init__(self, changed: dict[str, Mark], deleted: list[str], read: Iterable[str] = ()) -> None:
         self._marks = changed
         self._names: dict[tuple[int, int], str] = {}
         self._entries = [self._entry(path) for path in sorted(changed)]
-        uploaded = [SENT + path[len(WORK) :] for path in (*changed, *deleted) if path.startswith(f"{WORK}/")]
+        uploaded = [SENT + path[len(WORK) :] for path in (*changed, *deleted, *read) if path.startswith(f"{WORK}/")]
         base = {path: content(path) for path in uploaded}
         self._header = json.dumps({"base": base, "deleted": deleted, "entries": self._entries}).encode() + b"\n"
         self.size = len(self._header) + sum(entry.get("size", 0) for entry in self._entries)
@@ -56,7 +56,7 @@ class Snapshot:
 
 
 def restore(source: BinaryIO) -> bool:
-    """Returns false and changes nothing if the snapshot would overwrite an uploaded file that differs by now."""
+    """Returns false and changes nothing if an uploaded file that the snapshot overwrites or was made from differs by now."""
     header = json.loads(source.readline())
     entries = header["entries"]
     if any(content(path) != before for path, before in header["base"].items()):

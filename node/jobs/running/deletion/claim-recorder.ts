@@ -2,7 +2,6 @@
  * Records claims, which say which requester uses which cached content, and reconstructs them for jobs that ran under a
  * version without claims.
  */
-import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { unerasedLeases } from '../../../../protocol/provider/erase.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
@@ -96,14 +95,12 @@ export class ClaimRecorder {
     if (row.erased === true) return
     const { claims, clock } = this.#parts
     const { lease, commit, needs, endedAt = clock.wallMs() } = row
-    const packages = commit?.requirements && {
-      requirements: [commit.requirements.sha256],
-      environmentDirs: this.#environmentDirs()
-    }
-    const setup = needs.features?.includes(Feature.setup) === true && { environmentDirs: this.#environmentDirs() }
+    const packages = commit?.requirements && { requirements: [commit.requirements.sha256] }
+    // Any job may leave the build of its project there.
+    const environmentDirs = this.#environmentDirs()
     const dueAt = endedAt + (commit?.terms.retentionMs ?? 0)
     await Promise.all([
-      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, ...setup, isErased: false }),
+      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, environmentDirs, isErased: false }),
       needs.forget === true && claims.schedule(row, (scheduledAt = 0) => Math.max(scheduledAt, dueAt))
     ])
   }

@@ -1,14 +1,16 @@
 /**
- * Caches dependency resolutions that include source packages, and the wheels built from them. Both are produced by the
- * job's code, so they are stored like setup script results: per requester, and unpacked only in that requester's
- * sandboxes.
+ * Caches dependency resolutions that include source packages, the wheels built from them, and the project's own build.
+ * All are produced by the job's code, so they are stored like setup script results: per requester, and unpacked only
+ * in that requester's sandboxes.
  */
 import { addAbortListener } from 'node:events'
 import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import type { SandboxProcess } from '../../../../machine/privileged/verbs.ts'
-import { Reserved } from '../../private-fields.ts'
+import { recorderSpec, SetupRecorder } from '../../../runtime/setup-recorder.ts'
+import type { LocalMounts } from '../../../../machine/privileged/mounts/local-paths.ts'
+import { Reserved, withoutVariables } from '../../private-fields.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
 import { PROJECT_VARIABLE } from '../../../sandbox/start-dir.ts'
@@ -19,11 +21,10 @@ import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
 
 const COPY_TIMEOUT_MS = 5 * 60_000
 const MAX_SIZE_DIGITS = 20
-/**
- * Variables left out of the cache key. Builds run without PYTHONPATH, and the project's version can change with each
- * commit.
- */
-const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', 'TZ', Reserved.project, PROJECT_VARIABLE]
+/** Variables left out of every cache key. Builds run without PYTHONPATH. */
+const UNUSED_BY_BUILDS = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', 'TZ', Reserved.aliases]
+/** Those left out for the project's dependencies. The project's version can change with each commit. */
+const IGNORED_VARIABLES = [...UNUSED_BY_BUILDS, Reserved.project, PROJECT_VARIABLE]
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
 const JOB_FILE_PATH = /\/(work|data|sent)\b/
 /** `prune --ci` keeps the wheels that uv built, and drops their sources and build requirements. */
@@ -35,6 +36,12 @@ export interface BuildCacheOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'privileged' | 'layers'>,
     Pick<LeaseParts, 'program'> {}
+
+export interface ProjectSurroundings {
+  /** The lock file of the job's Python environment. */
+  lock: string
+  localPaths: LocalMounts | undefined
+}
 
 export class BuildCache implements ResolutionCache, WheelCache {
   readonly #options: BuildCacheOptions
@@ -94,13 +101,53 @@ export class BuildCache implements ResolutionCache, WheelCache {
   }
 
   /**
+   * Restores the project's build, or runs `build` and keeps what it has changed.
+   * @param build resolves with whether it succeeded
+   */
+  async buildProject({ lock, localPaths }: ProjectSurroundings, build: () => Promise<boolean>): Promise<void> {
+    const { info, effect, privileged, name, root, program, signal, emit } = this.#options
+    const store = this.#store()
+    if (store === undefined) return void (await build())
+    using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
+    using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
+    const { subdir } = await program.fields()
+    const { digest } = await recorder.begin({ script: '', inputs: [], isBuild: true, subdir, localPaths })
+    // The project's version and path end up in what is installed.
+    const variables = withoutVariables(await program.fetchEnv(), UNUSED_BY_BUILDS)
+    const key = setupKey(this.#options, {
+      ...(await buildInputs(this.#options, variables, lock)),
+      // The steps of a project need different machines, but a build notices only the kind of GPU.
+      units: [...new Set(effect.units.map(({ model }) => model))],
+      withoutRay: undefined,
+      files: digest,
+      localPaths,
+      members: info()?.members?.toSorted()
+    })
+    if ((await restoreSnapshot(recorder, store, key)) || !(await build())) return
+    try {
+      await recorder.finish()
+      const { sizeBytes, content } = await recorder.snapshot()
+      if (!(await store.add(key, sizeBytes, content))) throw new Error('the cache has no room')
+    } catch (error) {
+      signal.throwIfAborted()
+      emit('environment:cache-failed', { reason: (error as Error).message })
+    }
+  }
+
+  #store(): SetupResults | undefined {
+    const { info, layers, root } = this.#options
+    // Without a mount namespace, paths differ between jobs, and builds can embed them.
+    return root !== '' || info()?.forgets === true ? undefined : layers?.setups
+  }
+
+  /**
    * Runs `work` with the store and cache key for `what`, which is 'resolution' or the requirement lines of the wheels.
    * Returns undefined if caching is disabled for this job or the cache fails; the job then builds from source.
    */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
-    const { info, layers, root, program, signal, emit } = this.#options
-    // Without a mount namespace, paths differ between jobs, and builds can embed them.
-    if (layers === undefined || root !== '' || info()?.forgets === true) return undefined
+    const { info, program, signal, emit } = this.#options
+    const store = this.#store()
+    if (store === undefined) return undefined
     try {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
       const project = (await program.fields()).localMounts?.project
@@ -112,7 +159,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
       // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.
       const members = info()?.members?.toSorted()
-      return await work(layers.setups, setupKey(this.#options, { what, inputs, members }))
+      return await work(store, setupKey(this.#options, { what, inputs, members }))
     } catch (error) {
       signal.throwIfAborted()
       emit('environment:cache-failed', { reason: (error as Error).message })
@@ -140,6 +187,23 @@ export class BuildCache implements ResolutionCache, WheelCache {
       clearTimeout(timeout)
       stop()
     }
+  }
+}
+
+/** Resolves with false if there is none, or it does not apply. */
+export async function restoreSnapshot(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<boolean> {
+  const snapshot = (await cache.open(key))?.createReadStream({ highWaterMark: 1 << 20 })
+  if (snapshot === undefined) return false
+  try {
+    return await recorder.restore(snapshot)
+  } catch (cause) {
+    await cache.remove(key)
+    // Some files may already be restored, so it is not safe to fall back to running the script.
+    throw new Error(`the kept result of an earlier job could not be restored (${(cause as Error).message}); run the job again`, {
+      cause
+    })
+  } finally {
+    snapshot.destroy()
   }
 }
 

@@ -11,6 +11,7 @@ import { SandboxPaths, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts } from '../parts.ts'
 import { decodeFields } from '../../private-fields.ts'
+import type { BuildCache, ProjectSurroundings } from './build-cache.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
 const installCommand = (root: string): string[] => [
@@ -43,6 +44,8 @@ export interface LeaseProjectOptions
   extends Pick<LeaseContext, 'self' | 'root' | 'info' | 'signal'>,
     Pick<LeaseParts, 'jobApi' | 'network'> {
   preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
+  cache: Pick<BuildCache, 'buildProject'>
+  surroundings: () => Promise<ProjectSurroundings>
 }
 
 /** A failure is only logged here. The package check decides whether the job continues without its project. */
@@ -68,6 +71,12 @@ export class LeaseProject implements PreparationStep {
   }
 
   async run(jobEnv: Record<string, string>): Promise<void> {
+    const { cache, surroundings } = this.#options
+    await cache.buildProject(await surroundings(), async () => await this.#install(jobEnv))
+    this.#build ??= {}
+  }
+
+  async #install(jobEnv: Record<string, string>): Promise<boolean> {
     const version = decodeFields(jobEnv).project?.version
     const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
     const { code, summary, logFile } = await this.#options.preparation.tryRun({
@@ -77,6 +86,7 @@ export class LeaseProject implements PreparationStep {
       timeoutMs: TIMEOUT_MS
     })
     this.#build = code === 0 ? {} : { failure: { summary, lastLines: await lastLines(logFile) } }
+    return code === 0
   }
 
   /**

@@ -10,6 +10,7 @@ import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
+import { restoreSnapshot } from './build-cache.ts'
 import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
 import type { LeaseLocalPaths } from './local-paths.ts'
 import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
@@ -74,7 +75,7 @@ export class SetupScript {
     }
     const cache = this.#cache()
     const key = await this.#key(command, digest)
-    const isReused = typeof cache !== 'string' && (await restore(recorder, cache, key))
+    const isReused = typeof cache !== 'string' && (await restoreSnapshot(recorder, cache, key))
     await this.#log(
       isReused ? 'reusing the result of the setup script, whose inputs are unchanged' : 'running the setup script'
     )
@@ -177,21 +178,5 @@ export class SetupScript {
 
   async #log(text: string): Promise<void> {
     await appendFile(this.#options.logFile, `swarm: ${text}\n`)
-  }
-}
-
-async function restore(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<boolean> {
-  const snapshot = (await cache.open(key))?.createReadStream({ highWaterMark: 1 << 20 })
-  if (snapshot === undefined) return false
-  try {
-    return await recorder.restore(snapshot)
-  } catch (cause) {
-    await cache.remove(key)
-    // Some files may already be restored, so it is not safe to fall back to running the script.
-    throw new Error(`the kept setup result could not be restored (${(cause as Error).message}); run the job again`, {
-      cause
-    })
-  } finally {
-    snapshot.destroy()
   }
 }
