@@ -24,7 +24,11 @@ wheels = [
 
 test("uv in a job gets the lock's files from the provider's index, and that lock is no result", (t) => {
   const lock = lockOf('https://pypi.org/simple', 'https://files.pythonhosted.org/packages/ab/cd/ef')
-  const root = projectFolder(t, { 'env/bin/uv': '#!/bin/sh\ncat ../uv.lock', 'sent/uv.lock': lock, 'sent/src/a.py': '' })
+  const root = projectFolder(t, {
+    'env/bin/uv': '#!/bin/sh\ncat ../uv.lock',
+    'sent/uv.lock': lock,
+    'sent/src/a.py': ''
+  })
   chmodSync(join(root, 'env/bin/uv'), 0o755)
   cpSync(join(root, 'sent'), join(root, 'work'), { recursive: true, preserveTimestamps: true })
   const env = { PATH: process.env['PATH'], SWARM_ROOT: root, PYTHONPATH: import.meta.dirname }

@@ -283,7 +283,17 @@ for node in ray.nodes():
   t.is(broken.code, 122, broken.stderr)
   t.regex(broken.stdout + broken.stderr, /the project itself is not installed[^]*no compiler/)
   for (const flags of [[], ['--per-node']]) {
-    const words = ['--nodes', '2', '--ray', 'none', '-e', `ONLY_LEAD=${flags.length}`, '--no-strict', '--json', ...flags]
+    const words = [
+      '--nodes',
+      '2',
+      '--ray',
+      'none',
+      '-e',
+      `ONLY_LEAD=${flags.length}`,
+      '--no-strict',
+      '--json',
+      ...flags
+    ]
     const partly = await start(stage.output(), ...words, '--', 'python', '-c', 'pass')
     const { result } = JSON.parse(partly.stdout) as { result: { job: string; log: string } }
     t.regex(readFileSync(result.log, 'utf8'), /no linker/)

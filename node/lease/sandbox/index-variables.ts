@@ -22,7 +22,9 @@ export function indexVariables(url: string = PACKAGE_INDEX_URL): Record<string, 
  * Whether the index stays open while the program runs. Task files install packages anywhere, and their commands name
  * the index. A Slurm array runs its command inside a map's worker.
  */
-export function installsInProgram(job: { command?: string[] | undefined; features?: string[] | undefined } = {}): boolean {
+export function installsInProgram(
+  job: { command?: string[] | undefined; features?: string[] | undefined } = {}
+): boolean {
   const { command = [], features = [] } = job
   return features.includes(Feature.slurm) || command.some((word) => word.includes(PACKAGE_INDEX_URL))
 }

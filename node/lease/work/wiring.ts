@@ -181,8 +181,14 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   )
   const buildCache = new BuildCache({ ...context, program })
   const lock = async (): Promise<string> => await parts.environment.lock
-  const project = new LeaseProject({ ...context, preparation, jobApi, network, cache: buildCache,
- surroundings: async () => ({ lock: await lock(), localPaths: localPaths.mounted }) })
+  const project = new LeaseProject({
+    ...context,
+    preparation,
+    jobApi,
+    network,
+    cache: buildCache,
+    surroundings: async () => ({ lock: await lock(), localPaths: localPaths.mounted })
+  })
   const check = new LeaseCheck({ ...context, preparation, project, program, jobApi, network })
   preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   preparation.add('project', project)

@@ -9,8 +9,8 @@ import re
 import stat
 from collections.abc import Iterator
 
-from _swarm_files.changes import SENT, WORK
-from _swarm_root import ROOT
+from _swarm_files.changes import SENT
+from _swarm_root import ROOT, WORK
 from _swarm_setup.state import Mark
 
 # Builds search for such files, and nothing reports a search that found none. So a new one needs a new build.

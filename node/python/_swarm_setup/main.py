@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
 
 from _swarm_files import prepared
-from _swarm_files.changes import WORK
+from _swarm_root import WORK
 from _swarm_setup import inputs, snapshot, state
 from _swarm_setup.reads import ReadWatcher
 

@@ -13,7 +13,8 @@ import stat
 from collections.abc import Iterable, Iterator
 from typing import Any, BinaryIO
 
-from _swarm_files.changes import SENT, WORK
+from _swarm_files.changes import SENT
+from _swarm_root import WORK
 from _swarm_setup.inputs import content
 from _swarm_setup.state import Mark, mark_of
 

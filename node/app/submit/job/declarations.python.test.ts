@@ -133,6 +133,11 @@ const ROWS: Record<string, Row> = {
     installed: [['rich 12'], ['demo 1', '@ .', 'Requires-Dist: rich', 'Requires-Dist: a; extra == "dev"']],
     differences: ['no a (setup.cfg)']
   },
+  'no package for a program that needs none': {
+    files: { 'a.py': 'import kit', 'kit.py': '', 'setup.py': SETUP_PY },
+    installed: [['demo 1', '@ .', 'Requires-Dist: rich']],
+    differences: []
+  },
   'a setup.py that was not built': {
     files: { 'setup.py': SETUP_PY },
     installed: [],

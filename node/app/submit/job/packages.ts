@@ -183,6 +183,7 @@ async function withWheels<T extends ProjectFields>(
   const installable = mayInstall
     ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
+  const isSetupUnread = unused?.from.startsWith('setup.') === true && unused.why !== NOT_NEEDED_REASON
   const declared = await declarationsOf({
     dir,
     read,
@@ -190,7 +191,7 @@ async function withWheels<T extends ProjectFields>(
     script,
     notInstalled: installable.why,
     needs: job.needs ?? {},
-    isDetected: wantsPackages && !explicitFiles && (read !== undefined || unused?.from.startsWith('setup.') === true),
+    isDetected: wantsPackages && !explicitFiles && (read !== undefined || isSetupUnread),
     installsProject: installable.project !== undefined,
     // A requirements.txt or the local environment stands in for a file that Swarm cannot read.
     known: read?.from === 'requirements.txt' || (project.local?.takes ?? 'nothing') !== 'nothing' ? [] : unread,

@@ -100,7 +100,14 @@ export class ClaimRecorder {
     const environmentDirs = this.#environmentDirs()
     const dueAt = endedAt + (commit?.terms.retentionMs ?? 0)
     await Promise.all([
-      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, environmentDirs, isErased: false }),
+      claims.add(row, {
+        leases: [lease],
+        data: manifestsOf(row),
+        locks,
+        ...packages,
+        environmentDirs,
+        isErased: false
+      }),
       needs.forget === true && claims.schedule(row, (scheduledAt = 0) => Math.max(scheduledAt, dueAt))
     ])
   }

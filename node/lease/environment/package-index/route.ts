@@ -85,7 +85,10 @@ export class PackageIndex implements JobApiRoute {
   #access(): IndexAccess {
     const access = this.#options.access()
     if (access === undefined)
-      throw new JobApiRefusal(403, 'the package index is only open for --setup and task files, on providers that build environments')
+      throw new JobApiRefusal(
+        403,
+        'the package index is only open for --setup and task files, on providers that build environments'
+      )
     if (this.#downloadedBytes > access.maxBytes)
       throw new JobApiRefusal(403, `this provider lets a job download at most ${access.maxBytes} bytes of packages`)
     return access

@@ -199,9 +199,12 @@ export async function restoreSnapshot(recorder: SetupRecorder, cache: SetupResul
   } catch (cause) {
     await cache.remove(key)
     // Some files may already be restored, so it is not safe to fall back to running the script.
-    throw new Error(`the kept result of an earlier job could not be restored (${(cause as Error).message}); run the job again`, {
-      cause
-    })
+    throw new Error(
+      `the kept result of an earlier job could not be restored (${(cause as Error).message}); run the job again`,
+      {
+        cause
+      }
+    )
   } finally {
     snapshot.destroy()
   }
