@@ -42,7 +42,13 @@ function makeProject(name: string, row = FULL) {
   git('init', '-q')
   const swarm = async (...args: string[]) =>
     await run(network.requester.command(['env', '-C', folder, 'swarm', ...args]))
-  const flags = [`--only=${providersOf(row).join()}`, '--memory=300MiB', '--wait=5m', '--timeout=start=200s']
+  const flags = [
+    `--only=${providersOf(row).join()}`,
+    '--cpus=0.1',
+    '--memory=300MiB',
+    '--wait=5m',
+    '--timeout=start=200s'
+  ]
   const submit = async (command: string, ...more: string[]) => await swarm('run', ...flags, ...more, '--', command)
   return { folder, git, swarm, submit, read: (file: string) => readFileSync(join(folder, file), 'utf8') }
 }
