@@ -38,7 +38,7 @@ export interface JobFields {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone (default: see `swarm only`) */
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone, which shows strangers your paths (default: see `swarm only`) */
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined

@@ -252,6 +252,7 @@ export function choosePlan(
     ...rangeField(job),
     ...totalField(spec.needs),
     ...(rate && { tokenRate: rate }),
+    ...(spec.inPlace && { inPlace: true }),
     ...(spec.trustsMembers === true && { trustsMembers: true }),
     ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),
     ...(job.spec.driverReason === undefined ? {} : { driver: job.spec.driverReason }),

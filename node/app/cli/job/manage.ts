@@ -85,6 +85,7 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
     pending: Promise.resolve(pendingResult(context, readRecord(dataDir, job))),
     client,
     socket,
+    dataDir,
     output,
     job,
     left: interrupt.signal,

@@ -49,8 +49,8 @@ class Fields(TypedDict, total=False):
     min_compute: str
     # also accept fake GPUs that providers advertise for testing
     accept_claimed: bool
-    # providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone
-    # (default: see `swarm only`)
+    # providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone,
+    # which shows strangers your paths (default: see `swarm only`)
     only: str
     # have providers delete the data, image, results, command and log after the job, and sign that they did
     forget: bool

@@ -52,7 +52,14 @@ export function briefPlanLines(
   const notes = planNotes(planned, rows.map(withoutStatistics), isElastic, isPerNode)
   if (!asks || isHarmless(planned)) return notes
   const chosen = rows.filter(({ role }) => role === 'member')
-  return [`plan: run on ${listed(chosen.map(providerText))}`, ...replacementLines(rows), ...notes, timeLine(rows)]
+  const showsPaths = planned['inPlace'] === true && !rows.every(isTrusted)
+  return [
+    `plan: run on ${listed(chosen.map(providerText))}`,
+    ...replacementLines(rows),
+    ...(showsPaths ? ['strangers see the paths of your project and your home; --no-in-place hides them'] : []),
+    ...notes,
+    timeLine(rows)
+  ]
 }
 
 /** Measured links and the size of the default cache change nothing that the program does. */
