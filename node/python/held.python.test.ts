@@ -57,15 +57,11 @@ test('a script does its imports at once, and the rest when it gets a line of inp
   t.deepEqual(output, ['imports', 'script', "a b ''"])
 })
 
-test('a program that is not a Python script, or whose imports fail, starts when it gets a line of input', async (t) => {
-  const shell = await start(t, '#!/bin/sh\necho shell "$@" in "${PWD##*/}"; exit 4\n')
-  shell.child.stdin.end('\n')
-  t.deepEqual(await shell.ended, [4, null])
-  t.deepEqual(shell.output, ['shell a b in work'])
-  const broken = await start(t, '#!/usr/bin/env python3\nprint("begins", flush=True)\nfrom nowhere import main\n')
-  broken.child.stdin.end('\n')
-  t.deepEqual(await broken.ended, [1, null])
-  t.deepEqual(broken.output, ['begins'])
+test('a program whose imports fail reports the error when it is to start', async (t) => {
+  const { child, ended } = await start(t, 'from nowhere import main\n')
+  child.stdin.end('\n')
+  t.regex(await text(child.stderr), /No module named 'nowhere'/)
+  t.deepEqual(await ended, [1, null])
 })
 
 test('a program gets the input that follows a plus sign', async (t) => {

@@ -1,8 +1,8 @@
 """Prepares the start of torchrun from the job's environment, while Ray still starts.
 
-`python _held.py PROGRAM ARG...` does the imports of the program if it is a Python script, which takes torchrun more
-than a second of CPU time. The program itself starts after a newline on standard input, and never if the input ends
-without one. After a `+` instead, the rest of the input is the program's. Until then, no file of the job is run or read.
+`python _held.py PROGRAM ARG...` does the imports of the program, which takes torchrun more than a second of CPU time.
+The program itself starts after a newline on standard input, and never if the input ends without one. After a `+`
+instead, the rest of the input is the program's. Until then, no file of the job is run or read.
 """
 
 import sys
@@ -15,29 +15,19 @@ import importlib
 import os
 import runpy
 import shutil
-import signal
 
 
 def do_imports(script):
-    """Returns whether all imports succeeded. If not, the program has to start from scratch and report the error."""
-    with open(script, "rb") as file:
-        text = file.read()
-    if b"python" not in text.partition(b"\n")[0]:
-        return False
+    """Returns the error of an import that failed."""
     try:
-        for line in ast.parse(text).body:
+        with open(script, "rb") as file:
+            lines = ast.parse(file.read()).body
+        for line in lines:
             if isinstance(line, ast.ImportFrom) and line.module is not None:
                 importlib.import_module(line.module)
-    except Exception:
-        return False
-    return True
-
-
-def replace_process(program):
-    # Python ignores these two signals, and a program that it starts would inherit that.
-    for name in (signal.SIGPIPE, signal.SIGXFSZ):
-        signal.signal(name, signal.SIG_DFL)
-    os.execv(program, sys.argv)
+    except Exception as error:
+        return error
+    return None
 
 
 def main():
@@ -46,7 +36,7 @@ def main():
     sys.path.insert(0, os.path.dirname(program))
     work = os.getcwd()
     os.chdir("/")
-    is_ready = do_imports(program)
+    error = do_imports(program)
     start = os.read(0, 1)
     if start not in (b"\n", b"+"):
         return
@@ -54,8 +44,8 @@ def main():
         with open(os.devnull) as nothing:
             os.dup2(nothing.fileno(), 0)
     os.chdir(work)
-    if not is_ready:
-        replace_process(program)
+    if error is not None:
+        raise error
     if "NNODES" in os.environ or "SWARM_MPI_HOSTS" in os.environ:
         from _swarm_ray import launchers
 
