@@ -28,6 +28,7 @@ test('fields keep the format in which queued jobs store them', (t) => {
       pathVariables: [],
       placed: [],
       stdin: undefined,
+      zoneRule: undefined,
       subdir: '',
       shared: []
     }

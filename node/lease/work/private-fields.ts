@@ -50,6 +50,8 @@ export interface PrivateFields {
   marksStderr: boolean
   /** Undefined if the program reads /dev/null. */
   stdin: InputKind | undefined
+  /** See `zoneRuleOf`. */
+  zoneRule: string | undefined
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -67,6 +69,7 @@ export const Reserved = {
   project: 'SWARM_INSTALL_PROJECT',
   declared: 'SWARM_DECLARED',
   stdin: 'SWARM_STDIN',
+  zoneRule: 'SWARM_ZONE_RULE',
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
@@ -78,6 +81,7 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.volumes,
   Reserved.declared,
   Reserved.stdin,
+  Reserved.zoneRule,
   Reserved.localMounts
 ]
 
@@ -98,6 +102,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(fields.stdin && { [Reserved.stdin]: fields.stdin }),
+    ...(fields.zoneRule && { [Reserved.zoneRule]: fields.zoneRule }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(fields.localMounts && {
       [Reserved.localMounts]: encodeLocalMounts(fields.localMounts, fields.needsNamedPaths)
@@ -144,6 +149,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     },
     project: version === undefined ? undefined : { version },
     stdin: INPUT_KINDS.find((kind) => kind === env[Reserved.stdin]),
+    zoneRule: env[Reserved.zoneRule],
     marksStderr: Reserved.marksStderr in env
   }
 }

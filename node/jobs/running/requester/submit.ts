@@ -38,6 +38,7 @@ import type { NodeParts } from '../parts.ts'
 import type { Declarations } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
+import { zoneRuleOf } from '../../../lease/sandbox/time-zone.ts'
 import { sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
 import { encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
@@ -334,6 +335,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       needsNamedPaths: submission.inPlace === true && submission.strict !== false && submission.confirm !== true,
       marksStderr,
       stdin: submission.stdin,
+      zoneRule: image === undefined ? zoneRuleOf(env['TZ'] ?? submission.timeZone) : undefined,
       pathVariables: pathVariablesOf(submission)
     }),
     ...(modules.length === 0 ? {} : { PYTHONPATH: modules.join(':') })

@@ -22,6 +22,7 @@ import type { JobVolume } from '../../../../protocol/market/volumes.ts'
 import { isMapWorker } from '../../image/map-worker.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
 import { withProjectPaths } from '../../sandbox/start-dir.ts'
+import { withZoneRule } from '../../sandbox/time-zone.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseFiles } from './files.ts'
@@ -148,7 +149,9 @@ export class LeaseProgram {
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
     const { root, canMountPaths } = this.#options
-    return withoutVariables(withRootedPaths(withLocalPaths(await this.#fetchAll(), canMountPaths), root), NODE_ONLY)
+    const all = await this.#fetchAll()
+    const env = withZoneRule(all, decodeFields(all).zoneRule)
+    return withoutVariables(withRootedPaths(withLocalPaths(env, canMountPaths), root), NODE_ONLY)
   }
 
   async volumes(): Promise<JobVolume[]> {
@@ -323,6 +326,8 @@ export class LeaseProgram {
 
   async #execute({ command, rank }: Execution, held = false): Promise<Driver> {
     const { ray, info } = this.#options
+    // A map's worker judges each piece itself.
+    if (isMapWorker(command) && !isStrict(info() ?? {})) this.addVariables({ SWARM_ONLY_REPORTS: '1' })
     const surroundings = await this.surroundings(rank)
     const logFile = this.#logFile(rank)
     const marksStderr = decodeFields(surroundings.env).marksStderr
