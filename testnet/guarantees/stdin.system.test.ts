@@ -103,3 +103,10 @@ until grep -q 'got first' ../cut.log || ! kill -0 $!; do sleep 0.2; done
 kill -9 $!; ${WAIT}`
   t.regex(await shell('cut', script, swarmRun(FULL, '--name=cut')), /input was cut.*exit 125/s)
 })
+
+test(`${NEEDS} a deputy gets the file of a detached job`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  await network.useDeputy()
+  const script = `job=$($RUN python3 count.py < list.txt); swarm --on deputy job wait $job 2>&1; echo "exit $?"`
+  t.regex(await shell('deputy', script, swarmRun(FULL, '--detach')), /lines: 3.*exit 0/s)
+})

@@ -71,6 +71,13 @@ function laptopAndHost(t: ExecutionContext) {
   return { dir, workDir, env, begin, run, startHost, read }
 }
 
+withSshd("a job gets the laptop's stdin [needs root, sshd]", async (t) => {
+  const { workDir, env, startHost } = laptopAndHost(t)
+  startHost()
+  const args = ['run', '--quiet', ...SMALL, '--', 'wc', '-c']
+  t.like(await start(args, { cwd: workDir, env, input: 'x'.repeat(9e6) }).ended, { code: 0, stdout: '9000000\n' })
+})
+
 withSshd(
   'a job gets the files, variables and rules of the laptop, and outlives the link [needs root, sshd]',
   async (t) => {
