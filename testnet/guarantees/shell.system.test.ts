@@ -24,6 +24,8 @@ const titleOf = ({ workload, sandbox }: Placement): string => `${workload}, ${sa
 const ALL_ROWS: Placement[] = [
   ...SANDBOXES.map((sandbox): Placement => ({ workload: 'job', sandbox })),
   { workload: 'trial', sandbox: 'userns' },
+  { workload: 'map', sandbox: 'process' },
+  { workload: 'map', sandbox: 'image' },
   { workload: 'per-node', sandbox: 'full' }
 ]
 const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
@@ -59,7 +61,8 @@ for (const [at, row] of ROWS.entries())
     t.timeout(TIMEOUT_MS)
     const name = `b${at}`
     const { job, outcome } = await runToEnd(row, name, 'sh run.sh', { 'run.sh': SCRIPT })
-    t.like(outcome, { cause: 'succeeded' }, await network.log(job))
+    // A map stops its workers when all pieces are done.
+    t.like(outcome, { cause: row.workload === 'map' ? 'stopped' : 'succeeded' }, await network.log(job))
     t.is(await resultOf(name, 'child.txt'), row.sandbox === 'image' ? '00\n' : '09\n')
     t.is(await resultOf(name, 'detached.txt'), 'done')
   })

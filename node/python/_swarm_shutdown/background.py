@@ -7,6 +7,7 @@ import stat
 import time
 from collections.abc import Collection
 from threading import Event, Timer
+from typing import TYPE_CHECKING
 
 from .processes import STDIN, Process, Sockets, all_processes, read_sockets, with_descendants
 from .shutdown import Shutdown
@@ -27,8 +28,10 @@ SERVER_IDLE_S = 6
 OTHER_IDLE_S = 30
 GRACE_S = 3
 
-# A process whose parent has exited, and then its descendants.
-Tree = list[Process]
+# A map's image may have Python 3.8, which cannot evaluate this.
+if TYPE_CHECKING:
+    # A process whose parent has exited, and then its descendants.
+    Tree = list[Process]
 
 
 class Background:

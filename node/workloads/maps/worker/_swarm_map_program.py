@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.util
+import json
 import os
 import select
 import signal
 import stat
 import subprocess
+import sys
 import threading
 from typing import BinaryIO, Callable
 
@@ -23,6 +26,10 @@ def _echo(data: bytes) -> None:
             data = data[os.write(2, data) :]
 
 
+def _pids() -> set[int]:
+    return {int(name) for name in os.listdir("/proc") if name.isdigit()}
+
+
 class Program:
     """It prints into pipes, not files: `> /dev/stdout` would truncate a file, and a loop outlives the files of a piece."""
 
@@ -35,6 +42,9 @@ class Program:
         on_exit: Callable[[], None],
     ) -> None:
         """`output` is the file for its standard output. Raises OSError if it cannot be started."""
+        # Also processes that leave its session inherit this variable, which differs for each start.
+        self._mark = f"SWARM_PIECES={env.get('SWARM_PIECES')}"
+        self._earlier_pids = _pids()
         self._process = subprocess.Popen(
             command, env=env, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, start_new_session=True
         )
@@ -47,7 +57,6 @@ class Program:
         self._output = output
         self._log = b""
         self._lock = threading.Lock()
-        self._is_closed = threading.Event()
         # Whether it asks for pieces itself. Its standard output is then part of the log, and no result.
         self.loops = False
         self.has_printed = False
@@ -65,7 +74,6 @@ class Program:
         while self._pipes:
             select.select(list(self._pipes), [], [], 1)
             self._read()
-        self._is_closed.set()
         for pipe in (self._process.stdout, self._process.stderr):
             assert pipe is not None
             pipe.close()
@@ -118,22 +126,38 @@ class Program:
         with contextlib.suppress(OSError):
             os.killpg(self._process.pid, signal.SIGKILL)
 
-    def close(self, seconds: float) -> bool:
-        """Gives its background processes this long to finish, as for `tee >(gzip)`. Returns whether they did."""
-        has_finished = self._is_closed.wait(seconds)
+    def await_background(self) -> bool:
+        """Waits for what it has left running, as a job does. False if a process was stopped that may have had work left."""
+        session, has_marked = [], False
+        for pid in _pids() - self._earlier_pids:
+            with contextlib.suppress(OSError):
+                if os.getsid(pid) == self._process.pid:
+                    session.append(pid)
+                with open(f"/proc/{pid}/environ", "rb") as file:
+                    has_marked = has_marked or self._mark.encode() in file.read().split(b"\0")
+        # Most pieces leave nothing, and the helper would delay each.
+        if not session and not has_marked:
+            return True
+        spec = importlib.util.find_spec("_swarm_shutdown.main")
+        assert spec is not None and spec.origin is not None
+        command = [sys.executable, "-I", "-S", "-B", spec.origin, json.dumps({"session": session, "mark": self._mark})]
+        # The end of its input would be its deadline.
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=2) as helper:
+            return helper.wait() == 0
+
+    def close(self) -> None:
         self.kill()
         self._read()
         with self._lock:
             self._pipes = []
-        return has_finished
 
     def open_files(self) -> dict[str, bool]:
         """The files that its processes have open for writing, and whether for nothing else."""
         found: dict[str, bool] = {}
-        for pid in filter(str.isdigit, os.listdir("/proc")):
+        for pid in _pids():
             # Processes end, and files are closed, at any moment.
             with contextlib.suppress(OSError):
-                if os.getsid(int(pid)) != self._process.pid:
+                if os.getsid(pid) != self._process.pid:
                     continue
                 for entry in list(os.scandir(f"/proc/{pid}/fd")):
                     with contextlib.suppress(OSError):

@@ -17,12 +17,14 @@ from typing import Any
 from _swarm_map_files import Workspace
 from _swarm_map_program import Program
 
-# How long background processes may go on after their program.
-BACKGROUND_S = 5
 # How long a program may take to close its files and exit after its loop.
 CLOSING_S = 300
 # The same when this worker is no longer needed, and all its results are stored.
 ENDING_S = 15
+DIFFERS = 125
+UNFINISHED = (
+    "idle background processes were stopped: end the command with `wait` for those that have work, and `kill` the others"
+)
 ONLY_PRINTED = (
     "the program printed text, but a piece has no result: with swarm.pieces(), print() goes to "
     "`swarm job logs`, and the result is the value passed to piece.done()"
@@ -123,7 +125,7 @@ class Runner:
         """Returns the exit code and the log."""
         with self._changed:
             if self._program is not None and self._program.status is not None:
-                self._close(self._program, 0)
+                self._close(self._program)
             self._turn = turn
             try:
                 program = self._program = self._program or self._start(turn)
@@ -134,11 +136,14 @@ class Runner:
             self._changed.wait_for(lambda: turn.has_moved_on or program.status is not None)
         problem = self._close_files(program, turn) if program.status is None else ""
         exited = program.status
-        if (exited is not None or problem) and not self._close(program, BACKGROUND_S):
-            turn.warnings.append(
-                f"background processes were killed {BACKGROUND_S} s after the program had exited: "
-                "if they write results, end the command with `wait`"
-            )
+        # The helper processes of a model are no background work.
+        if exited == 0 and not program.loops and not program.await_background():
+            if "SWARM_ONLY_REPORTS" in self._env:
+                turn.warnings.append(UNFINISHED)
+            else:
+                exited, problem = DIFFERS, f"{UNFINISHED}\n"
+        if exited is not None or problem:
+            self._close(program)
         log = program.take_log() + turn.reason
         if program.write_error is not None:
             problem = f"the output of this piece cannot be saved: {program.write_error}\n"
@@ -186,14 +191,12 @@ class Runner:
             self._changed.notify_all()
             return self._changed.wait_for(lambda: program.status is not None, seconds)
 
-    def _close(self, program: Program, seconds: float) -> bool:
-        # The helper processes of a model are no background work.
-        has_finished = program.close(0 if program.loops else seconds) or program.loops
+    def _close(self, program: Program) -> None:
+        program.close()
         with self._changed:
             self._program, self._logs = None, []
             self._workspace.release_setup()
             self._changed.notify_all()
-        return has_finished
 
     # What `swarm.pieces()` asks for
 

@@ -148,6 +148,13 @@ test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose n
   t.is(names.map((name) => readFileSync(join(output, 'files', name), 'utf8')).join(''), '1\n2\n2\n3\n4\n5\n')
 })
 
+test('a piece ends with its last process, also one that has left its session and its output', async (t) => {
+  const { begin, ended, output } = setUp(t)
+  await begin(['x'], ['sh', '-c', `setsid sh -c 'sleep 1; echo done > late' > /dev/null 2>&1 &`])
+  t.like(await ended(), { done: 1, warnings: [] })
+  t.is(readFileSync(join(output, 'files/late'), 'utf8'), 'done\n')
+})
+
 test("a piece's empty directories and caches return, and a run that makes none removes them", async (t) => {
   const { node, write, begin, ended, output } = setUp(t)
   node.room = 1
@@ -234,7 +241,8 @@ from _swarm_map_program import Program
 ended = threading.Event()
 line = "head -c 20000000 /dev/zero >&2; echo end >&2"
 program = Program(["sh", "-c", line], {"PATH": "/usr/bin:/bin"}, open("/dev/null", "rb"), "/dev/null", ended.set)
-assert ended.wait(60) and program.close(60)
+assert ended.wait(60)
+program.close()
 `
   const env = { PYTHONPATH: WORKER_PATH, PYTHONDONTWRITEBYTECODE: '1' }
   const { stderr } = await execa('python3', ['-c', program], { env })
