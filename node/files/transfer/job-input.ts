@@ -18,7 +18,7 @@ export type InputKind = (typeof INPUT_KINDS)[number]
 /** The file is a ring of this size, so an input can be larger than the disk. */
 export const KEPT_INPUT_BYTES = 2 ** 30
 const READ_AHEAD_BYTES = 4 * 2 ** 20
-const CHUNK_BYTES = 256 * 1024
+export const INPUT_CHUNK_BYTES = 512 * 1024
 /** `swarm run` connects as soon as it has the job's ID. */
 const CONNECT_TIMEOUT_MS = 60_000
 
@@ -94,16 +94,17 @@ export class JobInput {
   }
 
   async #store(connection: Duplex): Promise<void> {
-    const frames: Array<[letter: string, content: Buffer]> = []
-    const reader = new FrameReader((...frame) => frames.push(frame))
-    let readAheadBytes = READ_AHEAD_BYTES
+    const parts: Buffer[] = []
+    const letters = new Set<string>()
+    const reader = new FrameReader((letter, content) => {
+      letters.add(letter)
+      parts.push(content)
+    })
     for await (const bytes of connection.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       reader.push(bytes)
-      for (const [letter, content] of frames.splice(0)) {
-        if (letter === SentFrameType.inputEnd) return await this.#complete()
-        if (letter === SentFrameType.start) readAheadBytes = this.#keptBytes
-        else await this.#append(content)
-      }
+      await this.#append(Buffer.concat(parts.splice(0)))
+      if (letters.has(SentFrameType.inputEnd)) return await this.#complete()
+      const readAheadBytes = letters.has(SentFrameType.start) ? this.#keptBytes : READ_AHEAD_BYTES
       while (this.#state === 'open' && this.#sizeBytes > (this.#wantedOffset ?? 0) + readAheadBytes)
         await once(this.#changes, 'wanted')
     }
@@ -137,7 +138,7 @@ export class JobInput {
   /** Undefined if these bytes have been overwritten. */
   async #chunkAt(offset: number): Promise<Buffer | undefined> {
     const position = offset % this.#keptBytes
-    const length = Math.min(CHUNK_BYTES, this.#sizeBytes - offset, this.#keptBytes - position)
+    const length = Math.min(INPUT_CHUNK_BYTES, this.#sizeBytes - offset, this.#keptBytes - position)
     const chunk = Buffer.alloc(1 + length, InputTag.data)
     const file = await (this.#file ??= open(this.#completeFile, 'r'))
     const { bytesRead } = await file.read(chunk, 1, length, position)

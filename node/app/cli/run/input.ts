@@ -6,14 +6,12 @@ import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { isatty, ReadStream } from 'node:tty'
-import { InputAnswer, type InputKind, KEPT_INPUT_BYTES } from '../../../files/transfer/job-input.ts'
+import { INPUT_CHUNK_BYTES, InputAnswer, type InputKind, KEPT_INPUT_BYTES } from '../../../files/transfer/job-input.ts'
 import { frame, SentFrameType } from '../../../files/transfer/shell-frames.ts'
 import { readText } from '../../../machine/privileged/host/read.ts'
 import { UsageError } from '../../command/errors.ts'
 import { attach } from '../../http/attach-client.ts'
 import { isInBackground } from '../../terminal/question.ts'
-
-const CHUNK_BYTES = 256 * 1024
 
 export interface Input {
   kind: InputKind
@@ -55,7 +53,7 @@ export async function sendFile(apiSocket: string, job: string, start: number): P
   try {
     const { socket } = await attach(apiSocket, job, { program: 'stdin' })
     socket.write(frame(SentFrameType.start))
-    const file = createReadStream('', { fd: 0, start, autoClose: false, highWaterMark: CHUNK_BYTES })
+    const file = createReadStream('', { fd: 0, start, autoClose: false, highWaterMark: INPUT_CHUNK_BYTES })
     const [answers] = await Promise.all([text(socket), pipeline(framesOf(file), socket, { end: false })])
     return answers.includes(InputAnswer.stored)
   } catch {

@@ -4,6 +4,7 @@ import { type Duplex, duplexPair } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { INPUT_CHUNK_BYTES } from '../../../files/transfer/job-input.ts'
 import type { JobFiles } from '../../../files/transfer/job-files.ts'
 import type { EmitTo } from '../../../network/interpreter/world.ts'
 import {
@@ -121,7 +122,7 @@ export async function attachTo(
   const { job, attempt } = view
   if (program === 'stdin') {
     if (view.phase === JobPhase.ended) throw new NodeError(NodeErrorCode.notAttached, `job ${job} has ended`)
-    const [connection, inner] = duplexPair()
+    const [connection, inner] = duplexPair({ highWaterMark: INPUT_CHUNK_BYTES })
     files.input(job).receive(inner)
     // The sides of a pair do not close each other.
     connection.once('close', () => inner.push(null))
