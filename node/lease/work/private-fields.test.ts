@@ -24,6 +24,7 @@ test('fields keep the format in which queued jobs store them', (t) => {
       ...fields,
       aliases: undefined,
       localMounts: undefined,
+      needsNamedPaths: false,
       declared: undefined,
       pathVariables: [],
       placed: [],
