@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { askGit, isRepository } from '../../files/archive/git-repository.ts'
 import { namesIn, statOf, versionOf } from '../../files/tree/disk.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { LargeFiles } from './large-files.ts'
 import { isInCache } from './loading.ts'
 import { entriesOf } from './places.ts'
 import { type JobRecord, openRecords, rootOf } from './record.ts'
@@ -23,12 +24,13 @@ export async function whyApart(
   const own = filesIn(folders, record)
   if (own.size === 0) return undefined
   if (branchOf(rootOf(record)) !== record.branch) return { reason: 'branch' }
+  const large = new LargeFiles(dataDir)
   for (const other of openRecords(dataDir, rootOf(record))) {
     // This job has started from that one's files if they were applied before.
     if (other.output === record.output || (other.settledAt ?? Infinity) < record.submittedAt) continue
     for (const [path, from] of filesIn(membersOf(other), other)) {
       const ownFrom = own.get(path)
-      if (ownFrom !== undefined && (await differ(ownFrom, from))) return { reason: 'overlap', job: other.job, path }
+      if (ownFrom !== undefined && (await differ(ownFrom, from, large))) return { reason: 'overlap', job: other.job, path }
     }
   }
   return undefined
@@ -52,6 +54,8 @@ function filesIn(folders: readonly string[], record: JobRecord): Map<string, str
   return files
 }
 
-async function differ(one: string, other: string): Promise<boolean> {
-  return statOf(one)?.size !== statOf(other)?.size || (await versionOf(one)) !== (await versionOf(other))
+async function differ(own: string, other: string, large: LargeFiles): Promise<boolean> {
+  const moved = large.movedFrom(other)
+  if (moved === undefined && statOf(own)?.size !== statOf(other)?.size) return true
+  return (await versionOf(own)) !== (moved?.version ?? (await versionOf(other)))
 }

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path'
 import test from 'ava'
 import { type Job, Machine, readTree, type Tree, writeTree } from './_machine.ts'
 import { type ApplyOptions, isMissed } from './apply.ts'
-import { forgetApprovals } from './ledger.ts'
+import { forgetApprovals, readWritten } from './ledger.ts'
 import type { Decision, KeepReason, Question } from './plan.ts'
 
 function reasons(machine: Machine, files: readonly Pick<Decision, 'path' | 'reason'>[]): Record<string, string> {
@@ -291,6 +291,26 @@ test('content decides what has changed since the submission', async (t) => {
   t.deepEqual(readTree(machine.project), { saved: 'new', touched: 'mine', 'out/model': 'mine' })
 })
 
+test('a file that the user has deleted since comes back only if she applies the job herself', async (t) => {
+  using machine = new Machine({ notes: 'old' })
+  const job = await machine.run([{ notes: 'new' }])
+  fs.rmSync(join(machine.project, 'notes'))
+  t.deepEqual(reasons(machine, await job.apply({ isRequested: false })), { notes: 'changed' })
+  await job.apply()
+  t.deepEqual(readTree(machine.project), { notes: 'new' })
+})
+
+test("applying one job of a sweep after another leaves none of the other's files", async (t) => {
+  using machine = new Machine()
+  await (await machine.run([{ config: 'lr=1', model: 'first' }])).apply()
+  const results = [{ config: 'lr=2', model: 'fast' }, { config: 'lr=1', model: 'slow' }]
+  const jobs = [await machine.run([results[0] ?? {}]), await machine.run([results[1] ?? {}])]
+  for (const [at, job] of jobs.entries()) {
+    await job.apply()
+    t.deepEqual(readTree(machine.project), results[at])
+  }
+})
+
 test('what was built from an input that the user has edited since is older than the edit', async (t) => {
   using machine = new Machine({ config: 'old' })
   const job = await machine.run([{}])
@@ -370,6 +390,7 @@ test.serial('an apply that dies at any step can be repeated, or undone', async (
       if (next === 'repeat') {
         await job.apply()
         t.deepEqual(readTree(machine.project), result, `repeated after ${steps} steps`)
+        t.is(readWritten(machine.dataDir, machine.project).size, Object.keys(result).length)
       }
       await job.undo()
       t.deepEqual(readTree(machine.project), before, `undone after ${steps} steps`)

@@ -73,7 +73,11 @@ export class LargeFiles {
     for (const [path, moved] of moves) this.#moved.set(path, moved)
     await this.#store()
     for (const [path, { from }] of moves)
-      await replaceInResult(from, (temporary) => fs.symlinkSync(bytesOf(path), bytesOf(temporary))).catch(() => {
+      await replaceInResult(from, (temporary) => {
+ fs.symlinkSync(bytesOf(path), bytesOf(temporary))
+ // By this, a job that reads the result notices that the file has been overwritten.
+ setTime(temporary, statOf(path)?.mtimeMs)
+ }).catch(() => {
         // The result keeps its file.
       })
   }

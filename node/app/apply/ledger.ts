@@ -32,9 +32,11 @@ export function readWritten(dataDir: string, root: string): Map<string, Written>
 export async function addWritten(dataDir: string, record: JobRecord, files: readonly Decision[]): Promise<void> {
   const written = readWritten(dataDir, rootOf(record))
   for (const { path, version, action, local } of files) {
-    const isWritten = action === 'add' || action === 'replace' || (action === 'same' && local?.isReturned === true)
-    const earlier = local?.isReturned === true ? local.version : undefined
-    if (isWritten) written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)), earlier })
+    if (action === 'add' || action === 'replace') {
+      const earlier = local?.isReturned === true ? local.version : undefined
+      written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)), earlier })
+    } else if (action === 'same' && local?.isReturned === true)
+      written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)) })
   }
   const existing = [...written].filter(([path]) => statOf(path) !== undefined)
   await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify(existing))

@@ -48,6 +48,8 @@ export interface Facts extends Surroundings {
   codeFolders: ReadonlySet<string>
   /** The user's earlier answers for these providers. */
   approvals: readonly Approval[]
+  /** The uploaded files that the user has deleted or renamed since, and that must not come back. */
+  removed: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
   pinned: ReadonlySet<string>
 }
@@ -115,7 +117,7 @@ export function planApply(facts: Facts): Decision[] {
         return { ...decision, action: 'same', ...(mayTouch && { isTouched: true }) }
       }
       // The job has only touched what the user has edited.
-      if (local?.sentVersion === file.version && !isDeletion(file)) return { ...decision, action: 'same' }
+      if (local?.sentVersion === file.version && !local.isReturned && !isDeletion(file)) return { ...decision, action: 'same' }
       const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
       if (reason !== undefined) return { ...decision, action: 'keep', reason }
       const open = questionsOf(file, facts, byPath).filter((question) => !isApproved(question, file.path))
@@ -172,7 +174,7 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   if (above.some((parent) => parent.type === 'link')) return 'through-link'
   if (above.some((parent) => parent.type !== 'folder')) return 'other-type'
   if (above.some((parent) => parent.isForeign) || local?.isForeign === true) return 'other-owner'
-  if (local === undefined) return undefined
+  if (local === undefined) return facts.removed.has(path) ? 'changed' : undefined
   if (local.type === 'link' && type !== 'link') return 'through-link'
   const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
   if (isOtherType && !isDeletion(file)) return 'other-type'

@@ -60,6 +60,7 @@ export async function survey(result: ResultToApply): Promise<Facts> {
   }
   const local = await localEntries(returned, result, baseline, written)
   const existing = returned.flatMap(({ path }) => (local.get(path)?.type === 'file' ? path : []))
+  const isRemoved = ({ path, type }: Returned): boolean => type !== 'folder' && baseline.has(path) && !local.has(path)
   const searchPath = [record.searchPath, env['PATH'] ?? '']
     .flatMap((variable) => variable.split(delimiter))
     // These mean whichever directory the user is in.
@@ -78,6 +79,7 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     tmp: record.tmp,
     codeFolders: codeFoldersOf(local, record, written),
     approvals: readApprovals(dataDir, record, result.providers),
+    removed: new Set(result.isRequested ? [] : returned.flatMap((file) => (isRemoved(file) ? file.path : []))),
     pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing))
   }
 }
@@ -168,10 +170,12 @@ async function localEntries(
     const stamp = stampOf(info)
     const [sent, own] = [baseline.get(path), written.get(path)]
     const version = own?.stamp === stamp ? own.version : await versionOf(path, info).catch(() => 'unreadable')
-    const isReturned = own?.version === version || own?.earlier === version
+    const change = journal.changeAt(path)
+    // An interrupted apply has not reached the ledger.
+    const isReturned = [own?.version, own?.earlier, change?.isUndone === false && change.after].includes(version)
     // Of a file that the job did not get, only the ctime is known. It also shows that a file was moved here.
     const isAsSubmitted = sent === undefined ? info.ctimeMs <= record.submittedAt : isAsSent(sent, info, version)
-    const isRestored = journal.changeAt(path)?.before === version
+    const isRestored = change?.before === version
     const isFile = !info.isDirectory()
     return {
       type: version === 'unreadable' ? 'other' : typeOf(info),

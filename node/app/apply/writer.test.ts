@@ -6,6 +6,7 @@ import { DatabaseSync } from 'node:sqlite'
 import test, { type ExecutionContext } from 'ava'
 import { copyToNewFolder } from '../../files/transfer/output-folder.ts'
 import { stampOf, statOf, typeOf, versionOf } from '../../files/tree/disk.ts'
+import { scanTree } from '../../files/data/scan.ts'
 import { type Job, Machine, readTree, type Tree, writeTree } from './_machine.ts'
 import { Journal, withJournal } from './journal.ts'
 import { isSameFile, LARGE_BYTES } from './large-files.ts'
@@ -299,4 +300,14 @@ movingTest(`${NEEDS_NO_CLONES} a large file survives an apply that is interrupte
     for (const job of [first, second])
       t.false(isSameFile(join(machine.project, 'model.pt'), inResult(job, 'model.pt')), `after ${steps} steps`)
   }
+})
+
+movingTest(`${NEEDS_NO_CLONES} a result whose moved file was overwritten is no dataset`, async (t) => {
+  using machine = new Machine()
+  const job = await train(machine, '1')
+  await job.apply()
+  const scan = async () => await scanTree(job.folders[0] ?? '', false, true)
+  t.is((await scan()).files.length, 1)
+  fs.utimesSync(join(machine.project, 'model.pt'), 1000, 1000)
+  await t.throwsAsync(scan, { message: /was changed or removed there/ })
 })

@@ -17,6 +17,7 @@ export const COMPLETE_MARK = '.complete'
 const MAX_FILES = 100_000
 /** Maximum paths listed in a warning. */
 const MAX_PATHS_IN_NOTE = 3
+const MOVED_TOLERANCE_MS = 2
 
 /**
  * Metadata for detecting changes to a file without reading it. All fields but the size are integers stored as strings.
@@ -89,6 +90,7 @@ export async function scanTree(
       files,
       entries,
       isLinked: false,
+      isResult: isResult && !isNodeManaged,
       refuse: checkPath,
       filter,
       skipped: new Set(except)
@@ -112,12 +114,24 @@ export async function scanTree(
 interface WalkContext extends FoundTree {
   /** Whether a link led here, so that the links here mean something else than in the dataset. */
   isLinked: boolean
+  isResult: boolean
   /** Real paths of the enclosing folders, to detect symlink cycles. */
   above: Set<string>
   /** Throws if a path belongs to a node's data directory. */
   refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
   skipped: ReadonlySet<string>
+}
+
+/** A large file that has moved into the project leaves an absolute link with its time. A result has no other such link. */
+async function checkMoved(link: string, target: BigIntStats | undefined): Promise<void> {
+  const path = await readlink(link)
+  const { mtimeMs } = await lstat(link)
+  if (!path.startsWith('/') || Math.abs(Number(target?.mtimeMs) - mtimeMs) < MOVED_TOLERANCE_MS) return
+  throw new DataError(
+    DataErrorCode.changed,
+    `${link} has moved to ${path}, and was changed or removed there: pass the file that you mean with --data`
+  )
 }
 
 async function walk(folder: string, path: string, context: WalkContext): Promise<void> {
@@ -143,6 +157,7 @@ async function walk(folder: string, path: string, context: WalkContext): Promise
     if (stats?.isDirectory() !== true && (await filter?.leavesOut(relativePath, await realPathOf(entry, realFolder))))
       continue
     if (entry.isSymbolicLink()) checkGranted(file)
+    if (entry.isSymbolicLink() && context.isResult) await checkMoved(file, stats)
     if (stats === undefined)
       throw new DataError(DataErrorCode.missing, `${file} is a broken symlink: remove it from the dataset`)
     const target = entry.isSymbolicLink() && !isLinked ? nameOf(await readlink(file, 'buffer')) : ''

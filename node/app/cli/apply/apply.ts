@@ -8,8 +8,8 @@ import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { type Apart, whyApart } from '../../apply/apart.ts'
 import { type Answer, applyResult, isMissed, isStaging } from '../../apply/apply.ts'
 import { statOf } from '../../../files/tree/disk.ts'
-import { type Decision, isWrite, planApply, type Question } from '../../apply/plan.ts'
-import { applyCommand, type JobRecord } from '../../apply/record.ts'
+import { type Decision, isWrite, type KeepReason, planApply, type Question } from '../../apply/plan.ts'
+import { applyCommand, type JobRecord, markSettled } from '../../apply/record.ts'
 import { survey } from '../../apply/survey.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -28,6 +28,8 @@ import {
 } from './text.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
+/** A later attempt may get past these. */
+const PASSING: ReadonlyArray<KeepReason | undefined> = ['pinned', 'open', 'failed']
 
 export interface ApplyRequest {
   client: ApiClient
@@ -70,15 +72,21 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
   const apart = request.isRequested ? undefined : await whyApart(request.dataDir, record, found.folders)
   const isWhole = !found.doubts.includes('incomplete')
   if (apart !== undefined) {
+    await markSettled(request.dataDir, record)
     printApart((request.terminal ?? output).err, apart, record)
     return { result, complete: isWhole, files: [], deleted: [], apart }
   }
-  let answer: Answer = false
-  const confirm = async (asked: readonly Decision[]): Promise<Answer> => (answer = await answerFor(request, asked))
+  let answer: Answer | undefined
+  const confirm = async (asked: readonly Decision[]): Promise<Answer> =>
+    (answer = await answerFor(request, asked)) ?? false
   const files = (await decisionsOf(request, found, confirm)).filter((file) => !isStaging(file, record))
   if (!isDryRun) printApplied(request, files)
   else if (!output.json) printChanges(output.out, files, record)
   if (request.isRequested && files.every(({ action }) => action === 'same')) output.err.line('nothing to apply')
+  // The next job must not start from older files, unless the user has edited or declined the new ones.
+  const isDue = ({ path, reason }: Decision): boolean =>
+    isWithin(path, record.project) && (PASSING.includes(reason) || (reason === 'unconfirmed' && answer === undefined))
+  if (!isDryRun && !(record.pending?.isStrict === true && files.some(isDue))) await markSettled(request.dataDir, record)
   const isWanted = ({ path }: Decision): boolean => answer !== 'project' || isWithin(path, record.project)
   return {
     result,
@@ -128,16 +136,17 @@ export function printWait(err: Sink, pid: number): void {
   err.line(`waiting for another command that applies a result${pid === 0 ? '' : ` (pid ${pid})`} …`)
 }
 
-async function answerFor(request: ApplyRequest, files: readonly Decision[]): Promise<Answer> {
+/** Undefined if nobody has answered. */
+async function answerFor(request: ApplyRequest, files: readonly Decision[]): Promise<Answer | undefined> {
   const { record, isAnswered, left, output, terminal = output } = request
   if (files.every(({ questions }) => questions.every(isAnswered))) return true
   for (const line of questionLines(terminal.err, files, record)) terminal.err.line(line)
-  if (!canAsk(terminal)) return false
+  if (!canAsk(terminal)) return undefined
   const signal = AbortSignal.any([left, AbortSignal.timeout(PROMPT_TIMEOUT_MS)])
   const isMixed = new Set(files.map(({ questions }) => questions.includes('outside'))).size > 1
   const question = isMixed ? 'Apply these? p means only in the project [y/N/p]' : 'Apply these? [y/N]'
   const choices: Record<string, Answer> = isMixed ? { ...YES_NO, p: 'project' } : YES_NO
-  return (await askConsent<Answer>(terminal.err, question, choices, false, signal)) ?? false
+  return await askConsent<Answer>(terminal.err, question, choices, false, signal)
 }
 
 function printApplied({ record, output, terminal = output }: ApplyRequest, files: readonly Decision[]): void {

@@ -7,7 +7,7 @@ import { realPathOf } from '../../../files/data/disk-files.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import type { KeepReason, Question } from '../../apply/plan.ts'
+import type { Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { describeFailure, type ErrorReport, printFailure, UsageError } from '../../command/errors.ts'
@@ -20,13 +20,10 @@ import { DEPUTY } from '../../remote/commands.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { type Output, warn } from '../../terminal/output.ts'
-import { canAsk } from '../../terminal/question.ts'
 import type { Applied, ApplyRequest } from './apply.ts'
 
 /** The `--yes` of `swarm run` was typed before anybody knew where the job would run, and what it would return. */
 const UNFORESEEN: readonly Question[] = ['stranger', 'incomplete', 'unsent']
-/** A later attempt may get past these. */
-const PASSING: ReadonlyArray<KeepReason | undefined> = ['pinned', 'open', 'failed']
 const MAX_NAMED_JOBS = 5
 
 type Context = Pick<ApplyRequest, 'client' | 'dataDir' | 'env' | 'output' | 'terminal' | 'left'>
@@ -42,19 +39,11 @@ export interface PendingResult {
 /** Undefined unless the job's result is still to be applied. */
 export function pendingResult(context: Context, record: JobRecord | undefined): PendingResult | undefined {
   if (record?.pending === undefined) return undefined
-  return {
-    record,
-    async apply(view) {
-      const report = await applyPending(context, record, view)
-      // After an interrupt or an error, the next submission tries again.
-      if (report === undefined || !('error' in report)) await markSettled(context.dataDir, record)
-      return report
-    }
-  }
+  return { record, apply: async (view) => await applyPending(context, record, view) }
 }
 
 async function applyPending(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
-  if (!hasRun(view)) return undefined
+  if (!hasRun(view)) return void (await markSettled(context.dataDir, record))
   try {
     const { applyAndReport } = await import('./apply.ts')
     const { result: _, ...applied } = await applyAndReport({
@@ -101,23 +90,16 @@ export async function applyFinished(
     await responseJson(client.jobs[':job'].result.$post({ param: { job: view.job }, json: {} })).catch(() => {})
   using interrupt = listenForInterrupt()
   for (const { client, record, view } of ended) {
-    if (readRecord(node.dataDir, record.job)?.pending === undefined) continue
+    const isPending = (): boolean => readRecord(node.dataDir, record.job)?.pending !== undefined
+    if (!isPending()) continue
     if (hasRun(view)) terminal.err.line(`${labelOf(record)} has ended, and its result comes first`)
-    const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
-    const report = await applyPending(context, record, view)
-    if (report === undefined || !isUnfinished(report, terminal)) await markSettled(node.dataDir, record)
-    else if (resolveStrict(flags, node.config) || interrupt.signal.aborted)
+    await applyPending({ client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }, record, view)
+    if (isPending() && (resolveStrict(flags, node.config) || interrupt.signal.aborted))
       throw new UsageError(
         `this would start without files that ${labelOf(record)} has returned`,
-        `apply them with \`${applyCommand(record)} --yes\`, or do without them with \`${applyCommand(record)} --undo\``
+        `apply them with \`${applyCommand(record)} --yes\`, or do without the result with \`${applyCommand(record)} --undo\``
       )
   }
-}
-
-/** Whether files are missing that the user has neither edited nor declined. */
-function isUnfinished(report: ApplyReport, terminal: Output): boolean {
-  if ('error' in report) return true
-  return report.files.some(({ reason }) => PASSING.includes(reason) || (reason === 'unconfirmed' && !canAsk(terminal)))
 }
 
 /** Asks no deputy, since a script that submits many jobs would wait for it each time. */

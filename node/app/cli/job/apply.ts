@@ -1,7 +1,7 @@
 /** `swarm job apply JOB`: puts a result where the local run would have written it. */
 import { undoResult } from '../../apply/apply.ts'
 import { UNDO_DAYS } from '../../apply/journal.ts'
-import { applyCommand, type JobRecord, markSettled, readRecord } from '../../apply/record.ts'
+import { applyCommand, type JobRecord, readRecord } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -64,7 +64,6 @@ export async function applyJob(invocation: Invocation<ApplyFlags>): Promise<numb
     isAnswered: () => flags.yes === true,
     left: interrupt.signal
   })
-  if (!isDryRun) await markSettled(dataDir, record)
   printMissingOutputs(output.err, missingOutputs(result))
   printLeftBehind(output.err, result)
   const exitCode = applied.complete || isDryRun ? ExitCode.ok : ExitCode.badResult

@@ -151,6 +151,15 @@ test('many large matches of a pattern share one dataset', async (t) => {
   t.deepEqual(got, [...Object.keys(files), 'd/a.py'].sort())
 })
 
+test('more large paths than a job may have datasets share those of their parents', async (t) => {
+  const files = numbered(40, (at) => `runs/${at}/last/model.pt`)
+  const dir = project(t, { '.gitignore': 'runs\n', ...numbered(40, (at) => `runs/${at}/private`), ...files })
+  for (const path of Object.keys(files)) truncateSync(join(dir, path), 65 << 20)
+  const { job, files: got } = await sent(dir, ...Object.keys(files).map(dirname))
+  t.is(job.data?.length, 1)
+  t.deepEqual(got, Object.keys(files).sort())
+})
+
 test('an offer says where symlinks lead, and brings empty directories along', async (t) => {
   const root = project(t, { '.gitignore': 'data\nout\n', '../disk/a': 'x' })
   for (const name of ['data', 'out']) mkdirSync(join(root, name))

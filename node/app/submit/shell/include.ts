@@ -41,13 +41,6 @@ export async function withIncluded<Job extends IncludeFields>(
   const room = { ...ARCHIVE_SHARE }
   const include: string[] = []
   const large = new Map<string, string[]>()
-  const addDataset = (path: string, folder: string, except: string[]): void =>
-    void data.push({
-      name: `included-${data.length + 1}`,
-      path,
-      placeIn: relative(root, folder),
-      except: except.sort()
-    })
   for (const path of new Set(words.flatMap((word) => pathsOf(word, dir)).sort())) {
     const name = relative(dir, path) || '.'
     checkPlace(name, path, root)
@@ -76,17 +69,9 @@ export async function withIncluded<Job extends IncludeFields>(
     // A dataset turns links into copies, and the program could then not replace one such as `latest-run`.
     large.set(path, [...new Set([...found.except.keys(), ...found.innerLinks])])
   }
-  for (const [folder, paths] of Map.groupBy(large.keys(), dirname)) {
-    if (paths.length <= MAX_SINGLE_PATHS || include.includes(relative(dir, folder) || '.')) {
-      for (const path of paths) addDataset(path, statSync(path).isDirectory() ? path : folder, large.get(path) ?? [])
-      continue
-    }
-    // The results' directory may appear before the node lists the files.
-    const others = [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter(
-      (name) => !large.has(join(folder, name))
-    )
-    const inner = paths.flatMap((path) => large.get(path)?.map((name) => join(basename(path), name)) ?? [])
-    addDataset(folder, folder, [...others, ...inner])
+  for (const [path, except] of merged(large, root, MAX_DATASETS - data.length)) {
+    const folder = statSync(path).isDirectory() ? path : dirname(path)
+    data.push({ name: `included-${data.length + 1}`, path, placeIn: relative(root, folder), except: except.sort() })
   }
   if (data.length > MAX_DATASETS)
     throw new UsageError(
@@ -94,6 +79,29 @@ export async function withIncluded<Job extends IncludeFields>(
       'include a directory that contains several of them'
     )
   return { ...job, include, data }
+}
+
+/**
+ * Replaces large paths by their directories: where one has many, and from the deepest upwards while there are too many.
+ * @param large for each path, what stays out of it
+ */
+function merged(large: ReadonlyMap<string, string[]>, root: string, most: number): Map<string, string[]> {
+  const sets = new Map(large)
+  const merge = (folder: string, paths: readonly string[]): void => {
+    // The results' directory may appear before the node lists the files.
+    const others = [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter((name) => !sets.has(join(folder, name)))
+    const inner = paths.flatMap((path) => sets.get(path)?.map((name) => join(basename(path), name)) ?? [])
+    for (const path of paths) sets.delete(path)
+    sets.set(folder, [...others, ...inner])
+  }
+  const depthOf = (path: string): number => path.split('/').length
+  for (let depth = Math.max(0, ...Array.from(sets.keys(), depthOf)); depth > depthOf(root); depth--) {
+    const deepest = [...sets.keys()].filter((path) => depthOf(path) === depth)
+    const isCrowded = sets.size > most
+    for (const [folder, paths] of Map.groupBy(deepest, dirname))
+      if (!sets.has(folder) && (isCrowded || paths.length > MAX_SINGLE_PATHS)) merge(folder, paths)
+  }
+  return sets
 }
 
 /** A pattern does not name its matches, so it skips those that look like secrets. */

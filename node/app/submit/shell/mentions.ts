@@ -118,6 +118,8 @@ export class Mentions {
       for (const name of inner.split('/'))
         if (!name.includes('*')) this.#names.add(name)
         else if (/^[\w.*-]+$/.test(name) && name.replaceAll('*', '').length >= MIN_FIXED_CHARS) this.#patterns.add(name)
+      // A separator, as in `name.split('.')`, names no directory.
+      if (/^[./]*$/.test(word)) continue
       for (const start of [dir, folder]) this.#paths.add(resolve(start, word.replace(/(\/\*+)+$/, '')))
     }
   }

@@ -1,8 +1,10 @@
 /** `--include`: paths that a job gets although git ignores them, and what stays out even there. */
 import { existsSync, lstatSync, statSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
+import { withParents } from '../../../core/disk/folder.ts'
 import { peekText } from '../../../core/disk/text-file.ts'
 import { hasToken, type TokenFormat } from '../../../core/text/token-formats.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { RESULT_MARK } from '../git-ignored.ts'
 import { VENV_MARKER_FILE } from '../ignore-rules.ts'
 
@@ -34,7 +36,9 @@ export function includedOf(dir: string, { include = [], data = [] }: IncludingJo
   const large = data.flatMap(({ path, placeIn, except }) => {
     if (placeIn === undefined || path === undefined) return []
     const skipped = new Set(except)
-    return [path, ...paths.filter((each) => dirname(each) === path && !skipped.has(basename(each)))]
+    const isCarried = (each: string): boolean =>
+      isWithin(each, path) && !withParents(each).some((step) => skipped.has(relative(path, step)))
+    return [path, ...paths.filter(isCarried)]
   })
   const excepted = data.flatMap(({ path = '', except = [] }) => except.map((name) => join(path, name)))
   return { paths, large, excepted }
