@@ -30,7 +30,8 @@ export async function whyApart(
     if (other.output === record.output || (other.settledAt ?? Infinity) < record.submittedAt) continue
     for (const [path, from] of filesIn(membersOf(other), other)) {
       const ownFrom = own.get(path)
-      if (ownFrom !== undefined && (await differ(ownFrom, from, large))) return { reason: 'overlap', job: other.job, path }
+      if (ownFrom !== undefined && (await differ(ownFrom, from, large)))
+        return { reason: 'overlap', job: other.job, path }
     }
   }
   return undefined

@@ -303,7 +303,10 @@ test('a file that the user has deleted since comes back only if she applies the 
 test("applying one job of a sweep after another leaves none of the other's files", async (t) => {
   using machine = new Machine()
   await (await machine.run([{ config: 'lr=1', model: 'first' }])).apply()
-  const results = [{ config: 'lr=2', model: 'fast' }, { config: 'lr=1', model: 'slow' }]
+  const results = [
+    { config: 'lr=2', model: 'fast' },
+    { config: 'lr=1', model: 'slow' }
+  ]
   const jobs = [await machine.run([results[0] ?? {}]), await machine.run([results[1] ?? {}])]
   for (const [at, job] of jobs.entries()) {
     await job.apply()

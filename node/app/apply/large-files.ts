@@ -74,10 +74,10 @@ export class LargeFiles {
     await this.#store()
     for (const [path, { from }] of moves)
       await replaceInResult(from, (temporary) => {
- fs.symlinkSync(bytesOf(path), bytesOf(temporary))
- // By this, a job that reads the result notices that the file has been overwritten.
- setTime(temporary, statOf(path)?.mtimeMs)
- }).catch(() => {
+        fs.symlinkSync(bytesOf(path), bytesOf(temporary))
+        // By this, a job that reads the result notices that the file has been overwritten.
+        setTime(temporary, statOf(path)?.mtimeMs)
+      }).catch(() => {
         // The result keeps its file.
       })
   }

@@ -117,10 +117,11 @@ export function planApply(facts: Facts): Decision[] {
         return { ...decision, action: 'same', ...(mayTouch && { isTouched: true }) }
       }
       // The job has only touched what the user has edited.
-      if (local?.sentVersion === file.version && !local.isReturned && !isDeletion(file)) return { ...decision, action: 'same' }
+      if (local?.sentVersion === file.version && !local.isReturned && !isDeletion(file))
+        return { ...decision, action: 'same' }
       const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
       if (reason !== undefined) return { ...decision, action: 'keep', reason }
-      const open = questionsOf(file, facts, byPath).filter((question) => !isApproved(question, file.path))
+      const open = questionsOf(file, facts).filter((question) => !isApproved(question, file.path))
       return {
         ...decision,
         action: isDeletion(file) ? 'delete' : local === undefined ? 'add' : 'replace',
@@ -182,7 +183,7 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   return facts.pinned.has(path) ? 'pinned' : undefined
 }
 
-function questionsOf(file: Returned, facts: Facts, byPath: ReadonlyMap<string, unknown>): Question[] {
+function questionsOf(file: Returned, facts: Facts): Question[] {
   const { path, type } = file
   const { project, codeFolders } = facts
   const replaced = type === 'folder' ? undefined : facts.local.get(path)
@@ -196,7 +197,7 @@ function questionsOf(file: Returned, facts: Facts, byPath: ReadonlyMap<string, u
     // The local run might have added to such a file, but the job began an empty one.
     ['unsent', isHers && !isSent && !replaced.isEmpty && !isRunLink(path, replaced, codeFolders)],
     ['code', isLoadable && isLoadedCode(path, codeFolders)],
-    ['link', leadsToHers(file, facts, byPath)],
+    ['link', leadsToHers(file, facts)],
     ['hidden', isLoadable && isLoadedSetting(path, codeFolders)]
   ]
   return applies.flatMap(([question, isAsked]) => (isAsked ? [question] : []))
@@ -210,13 +211,13 @@ function isRunLink(path: string, { version }: Local, codeFolders: ReadonlySet<st
 }
 
 /** A link could make the next local run write to the user's file, or give returned code a name that is imported. */
-function leadsToHers({ path, version }: Returned, facts: Facts, byPath: ReadonlyMap<string, unknown>): boolean {
+function leadsToHers({ path, version }: Returned, facts: Facts): boolean {
   const text = targetIn(version)
   if (text === undefined) return false
   const target = resolve(dirname(path), text)
   const local = facts.local.get(target)
   if (local?.type === 'folder' && facts.codeFolders.has(target)) return true
-  if (local !== undefined && local.type !== 'folder' && !local.isReturned && !byPath.has(target)) return true
+  if (local !== undefined && local.type !== 'folder' && !local.isReturned) return true
   if (!facts.codeFolders.has(dirname(path))) return false
   return facts.returned.some((other) => dirname(other.path) === target && isCode(other.path))
 }

@@ -89,7 +89,9 @@ function merged(large: ReadonlyMap<string, string[]>, root: string, most: number
   const sets = new Map(large)
   const merge = (folder: string, paths: readonly string[]): void => {
     // The results' directory may appear before the node lists the files.
-    const others = [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter((name) => !sets.has(join(folder, name)))
+    const others = [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter(
+      (name) => !sets.has(join(folder, name))
+    )
     const inner = paths.flatMap((path) => sets.get(path)?.map((name) => join(basename(path), name)) ?? [])
     for (const path of paths) sets.delete(path)
     sets.set(folder, [...others, ...inner])
