@@ -7,6 +7,8 @@ interface Declaration {
   files: Record<string, string>
   fields?: Work['fields']
   differences: RegExp[]
+  /** What is reported, but stops no job. */
+  notes?: RegExp[]
 }
 
 /** All that the providers' index has, besides setuptools. */
@@ -53,7 +55,8 @@ const TABLE = {
   },
   'a version that the local environment has too': {
     files: { 'requirements.txt': 'tiny_dep==1.5\n', ...venvFiles('.venv', [{ name: 'tiny_dep', version: '1.0' }]) },
-    differences: []
+    differences: [],
+    notes: [/^\.venv was not used for tiny-dep/]
   },
   'a version of --with': { files: PINNED, fields: { with: 'tiny_dep==2.0' }, differences: [] }
 } satisfies Record<string, Declaration>

@@ -60,7 +60,8 @@ if (missingSitePrerequisites().length === 0) {
 for (const row of ROWS)
   test(`${NEEDS} ${titleOf(row)}`, async (t) => {
     t.timeout(DOWNLOAD_MS)
-    const { differences, fields } = DECLARATIONS[row.declaration]
+    const { differences, notes = [], fields } = DECLARATIONS[row.declaration]
+    const reported = [...notes, ...differences]
     await start(row)
     const { job, outcome, startedAt } = await firstEnded(row)
     const param = { job }
@@ -68,8 +69,8 @@ for (const row of ROWS)
     const { packageChanges = [] } = (await responseJson(network.client().jobs[':job'].$get({ param }))) as JobView
     const log = await network.log(job)
     await network.requester.swarm(...WORKLOADS[row.workload].stop, row.name)
-    t.is(packageChanges.length, differences.length, `${packageChanges.join('\n')}\n${outcome?.detail}\n${log}`)
-    for (const [at, difference] of differences.entries()) t.regex(packageChanges[at] ?? '', difference)
+    t.is(packageChanges.length, reported.length, `${packageChanges.join('\n')}\n${outcome?.detail}\n${log}`)
+    for (const [at, difference] of reported.entries()) t.regex(packageChanges[at] ?? '', difference)
     const fails = row.isStrict && differences.length > 0
     t.is(outcome?.detail.startsWith(STRICT_FAILURE), fails)
     // The first job of a map asks for pieces, and does not print the program's output.
