@@ -1,4 +1,4 @@
-/** Files in a job's home directory and in `/tmp` are named, or return with `--in-place`. */
+/** Files in a job's home directory and in `/tmp` return, or with `--no-in-place` are named. */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stage } from '../local/_shared-stage.ts'
@@ -26,12 +26,12 @@ it(`${NEEDS} with --no-in-place they are named, and the result has no further fi
   t.deepEqual(filesIn(output), [])
 })
 
-it(`${NEEDS} with --in-place they are restored on another provider, and arrive once`, async (t) => {
+it(`${NEEDS} they are restored on another provider, and arrive once`, async (t) => {
   const { requester } = stage
   const output = stage.output()
   const home = stage.output()
   mkdirSync(home, { recursive: true })
-  const flags = [...FLAGS, '--in-place', '--min-nodes', '1', '--output', output]
+  const flags = [...FLAGS, '--min-nodes', '1', '--output', output]
   const args = ['run', ...flags, '--', 'python', 'main.py', '600']
   const running = stage.start(requester, args, stage.folder(PROGRAM), { HOME: home })
   const job = await running.job()
@@ -50,12 +50,12 @@ it(`${NEEDS} with --in-place they are restored on another provider, and arrive o
   t.deepEqual(filesIn(output), ['swarm-home/runs/state: state', 'swarm-tmp/rows: rows'])
 })
 
-it(`${NEEDS} with --in-place, a job that loses one of two members goes on with them`, async (t) => {
+it(`${NEEDS} a job that loses one of two members goes on with them`, async (t) => {
   const { requester } = stage
   const output = stage.output()
   const home = stage.output()
   mkdirSync(home, { recursive: true })
-  const flags = [...FLAGS, '--in-place', '--nodes', '2', '--per-node', '--min-nodes', '1', '--output', output]
+  const flags = [...FLAGS, '--nodes', '2', '--per-node', '--min-nodes', '1', '--output', output]
   const args = ['run', ...flags, '--', 'python', 'main.py', '600']
   const running = stage.start(requester, args, stage.folder(PROGRAM), { HOME: home })
   const job = await running.job()
@@ -73,7 +73,7 @@ it(`${NEEDS} with --in-place, a job that loses one of two members goes on with t
   t.deepEqual(filesIn(output), ['swarm-home/runs/state: state', 'swarm-tmp/rows: rows'])
 })
 
-it(`${NEEDS} with --in-place, a task and what Ray's job API starts write to the user's home`, async (t) => {
+it(`${NEEDS} a task and what Ray's job API starts write to the user's home`, async (t) => {
   const program = `import os, pathlib, subprocess, ray
 ray.get(ray.remote(lambda: (pathlib.Path.home() / "task").write_text(os.getcwd())).remote())
 subprocess.run(["ray", "job", "submit", "--", "sh", "-c", 'printf %s "$(pwd -P)" > ~/submitted'], check=True)
@@ -82,7 +82,7 @@ subprocess.run(["ray", "job", "submit", "--", "sh", "-c", 'printf %s "$(pwd -P)"
   const home = stage.output()
   const project = stage.folder(program)
   mkdirSync(home, { recursive: true })
-  const args = ['run', '--in-place', '--memory', '1500MB', '--output', output, '--', 'python', 'main.py']
+  const args = ['run', '--memory', '1500MB', '--output', output, '--', 'python', 'main.py']
   const running = stage.start(stage.requester, args, project, { HOME: home })
   t.is((await running.ended).code, 0, running.stdout + running.stderr)
   t.deepEqual(filesIn(output), [`swarm-home/submitted: ${project}`, `swarm-home/task: ${project}`])
