@@ -13,7 +13,7 @@ import time
 from _swarm_files import changes, image, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases, is_within
 from _swarm_files.result_notes import shown
-from _swarm_root import ROOT
+from _swarm_root import ROOT, WORK
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -148,7 +148,7 @@ def largest(tops: list[dict[str, Any]]) -> list[dict[str, Any]]:
 def of_this_job() -> Outside:
     """For a process that has the program's variables, in a job without an image."""
     home = os.environ.get("HOME", "")
-    return Outside(OUTPUT, changes.WORK, f"{ROOT}/tmp", "", home, Aliases(OUTPUT, changes.WORK, "", home))
+    return Outside(OUTPUT, WORK, f"{ROOT}/tmp", "", home, Aliases(OUTPUT, WORK, "", home))
 
 
 def mark_prepared() -> None:

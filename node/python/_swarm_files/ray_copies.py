@@ -6,7 +6,7 @@ import json
 import os
 
 from _swarm_files import changes
-from _swarm_root import ROOT, SUBDIR
+from _swarm_root import ROOT, SUBDIR, WORK
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ def _link_shared(folder: str, name: str) -> None:
     """Makes a directory of `--shared` the same in a copy. Files that only the copy brings are moved there."""
     import shutil
 
-    own, shared = os.path.join(folder, name), os.path.join(changes.WORK, SUBDIR, name)
+    own, shared = os.path.join(folder, name), os.path.join(WORK, SUBDIR, name)
     if os.path.islink(own) or os.path.isfile(own) or not os.path.isdir(shared):
         return
     for path, _ in changes.changed(own, "", ""):

@@ -155,7 +155,7 @@ class Backup:
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
-        listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders=scan.folders or {})
+        listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders=dict(scan.folders or {}))
         self._needed |= listed.keys()
         # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.
         self._is_settled = True

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from _swarm_files import changes, image, outside, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases
-from _swarm_root import ROOT
+from _swarm_root import ROOT, WORK
 from _swarm_saving.groups import family_of
 
 
@@ -45,7 +45,7 @@ class Scan(NamedTuple):
 class Places:
     def __init__(
         self,
-        work: str = changes.WORK,
+        work: str = WORK,
         output: str = "",
         sent: str = changes.SENT,
         layer: str = changes.LAYER,

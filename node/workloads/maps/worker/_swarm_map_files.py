@@ -210,7 +210,7 @@ class Workspace:
         """The empty folders that this piece has made, and the parents of all its results."""
         paths: dict[str, str] = {}
         empty = [(f"{name}/", f"{path}/") for name, path in self._new_folders() if _is_empty(path)]
-        for name, path, *_ in [*written, *empty]:
+        for name, path in [(file.name, file.path) for file in written] + empty:
             while "/" in name:
                 name, path = os.path.dirname(name), os.path.dirname(path)
                 paths[name] = path
