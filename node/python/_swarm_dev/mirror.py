@@ -16,11 +16,12 @@ from collections.abc import Iterator
 from typing import Any
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import _swarm_root
 from _swarm_dev import activity, state, tree
 from _swarm_files import changes, volumes
 
 WORK, SENT, LAYER = sys.argv[1:]
-WORK = changes.WORK if WORK == "/work" else WORK
+WORK = _swarm_root.WORK if WORK == "/work" else WORK
 READ_BYTES = 4 << 20
 
 
