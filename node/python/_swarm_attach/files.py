@@ -52,9 +52,6 @@ class Received(tarfile.TarFile):
             if not holes.write(self.fileobj, entry.size, file):
                 raise tarfile.ReadError("the connection was lost")
 
-    def utime(self, *_):
-        """Copied files are new, as with `cp`."""
-
 
 def place(text):
     """Variables work at the beginning, like `$SWARM_OUTPUT/model.pt`, although no shell has read them here."""

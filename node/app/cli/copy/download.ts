@@ -44,6 +44,7 @@ export async function download(start: StartSending, options: DownloadOptions): P
     const scan = new ArchiveScan(Number.MAX_SAFE_INTEGER, 'leaveOut')
     const writer = new EntryWriter(stagingDir, true, true)
     const links = new Map<string, TarEntry>()
+    const times = new Map<string, number>()
     let position = 0
     const chunksWithProgress = async function* (): AsyncGenerator<Buffer> {
       let bytes = 0
@@ -72,6 +73,7 @@ export async function download(start: StartSending, options: DownloadOptions): P
         )
       scan.add(entry)
       if (!scan.contents.positions.has(position++)) return
+      if (entry.mtime !== undefined) times.set(path, entry.mtime)
       if (type === 'link') links.set(path.slice(ROOT_ENTRY.length + 1), entry)
       else await writer.add(entry)
     })
@@ -83,6 +85,8 @@ export async function download(start: StartSending, options: DownloadOptions): P
         skipped.push(
           `"${shownName(path)}": it points outside the copied directory, or in a loop, to ${shownName(link.target)}`
         )
+    // Last, because adding an entry changes the time of its directory.
+    for (const [path, time] of times) await writer.setTime(path, time)
     await moveInto(join(stagingDir, ROOT_ENTRY), parent, targetName)
     const { entries, unpackedBytes, leftOut } = scan.contents
     const files = entries.filter(({ type }) => type !== 'folder').length - skipped.length
