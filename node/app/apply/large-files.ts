@@ -125,7 +125,8 @@ export async function stageFile(from: string, staged: string, mode: number, repl
 }
 
 export function isSameFile(path: string, other: string): boolean {
-  const [info, otherInfo] = [statOf(path), statOf(other)]
+  const info = statOf(path)
+  const otherInfo = statOf(other)
   return info !== undefined && info.ino === otherInfo?.ino && info.dev === otherInfo.dev
 }
 
@@ -151,7 +152,7 @@ async function copy(from: string, fd: number): Promise<void> {
 async function replaceInResult(path: string, create: (temporary: string) => Promise<void> | void): Promise<void> {
   await withPinnedFolder(path, async (pinned) => {
     const temporary = join(dirname(pinned), TEMPORARY_NAME)
-    const remove = (): void => void (statOf(temporary) && fs.unlinkSync(bytesOf(temporary)))
+    const remove = (): void => fs.rmSync(bytesOf(temporary), { force: true })
     try {
       remove()
       await create(temporary)

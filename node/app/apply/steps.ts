@@ -82,7 +82,8 @@ export async function carryOut(steps: readonly Step[], options: StepOptions): Pr
 
 /** Where a file becomes a directory or the reverse, the old entries must go before the new ones can be staged. */
 function batchesOf(steps: readonly Step[]): Step[][] {
-  const [removals, others] = [steps.filter(isRemoval), steps.filter((step) => !isRemoval(step))]
+  const removals = steps.filter(isRemoval)
+  const others = steps.filter((step) => !isRemoval(step))
   if (removals.length === 0) return [others]
   const taken = new Set(others.flatMap(({ path, type }) => (type === 'folder' ? [] : path)))
   const needed = new Set(others.map(({ path, type }) => (type === 'folder' ? path : dirname(path))))

@@ -168,7 +168,8 @@ async function localEntries(
   const local = new Map<string, Local>()
   const describe = async (path: string, info: Stats): Promise<Local> => {
     const stamp = stampOf(info)
-    const [sent, own] = [baseline.get(path), written.get(path)]
+    const sent = baseline.get(path)
+    const own = written.get(path)
     const version = own?.stamp === stamp ? own.version : await versionOf(path, info).catch(() => 'unreadable')
     const change = journal.changeAt(path)
     // An interrupted apply has not reached the ledger.

@@ -16,7 +16,8 @@ import { writePlan } from './writer.ts'
 const HOUR_MS = 3_600_000
 
 async function decisionFor(path: string, from: string): Promise<Decision> {
-  const [here, returned] = [statOf(path), statOf(from)]
+  const here = statOf(path)
+  const returned = statOf(from)
   const local = here && { type: typeOf(here), version: await versionOf(path), stamp: stampOf(here), isChanged: false }
   const { mode = 0, mtimeMs = 0 } = returned ?? {}
   const action = from === '' ? 'delete' : local === undefined ? 'add' : 'replace'
@@ -87,7 +88,10 @@ async function holdOpen(t: ExecutionContext, path: string): Promise<() => Promis
   const child = spawn(process.execPath, ['-e', code, path])
   t.teardown(() => child.kill())
   await once(child.stdout, 'data')
-  return async () => await Promise.all([once(child, 'exit'), child.stdin.end()])
+  return async () => {
+ child.stdin.end()
+ await once(child, 'exit')
+ }
 }
 
 test('a database that a program has open is not replaced, deleted or restored', async (t) => {
@@ -180,7 +184,8 @@ function writeLarge(path: string, start: string): void {
 
 function startOf(path: string): string {
   if (!fs.existsSync(path)) return 'nothing'
-  const [fd, start] = [fs.openSync(path, 'r'), Buffer.alloc(1)]
+  const fd = fs.openSync(path, 'r')
+  const start = Buffer.alloc(1)
   fs.readSync(fd, start)
   fs.closeSync(fd)
   return start.toString()
@@ -223,7 +228,7 @@ movingTest(
       )
       const files = fs
         .readdirSync(machine.root, { recursive: true })
-        .map((name) => statOf(join(machine.root, `${name}`)))
+        .map((name) => statOf(join(machine.root, String(name))))
       t.is(new Set(files.flatMap((info) => (info?.size === LARGE_BYTES ? info.ino : []))).size, copies)
     }
     const first = await train(machine, '1')

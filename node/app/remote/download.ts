@@ -126,7 +126,8 @@ export class Download {
 
   async #backUp(path: string): Promise<void> {
     if (statOf(path) === undefined) return
-    const [name, localEntry] = [relative(this.#options.top, path), await entryAt(path)]
+    const name = relative(this.#options.top, path)
+    const localEntry = await entryAt(path)
     // If the host moved this same file to a backup directory, mirror that move. This saves a download and a second
     // copy.
     const hostBackup = this.#options.earlier.find(

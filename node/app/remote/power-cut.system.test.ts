@@ -13,7 +13,8 @@ const traced = spawnSync(strace, [...flags, 'true']).status === 0 ? test : test.
 for (const count of [2, 250])
   traced(`[needs strace] a power cut after a download of ${count} files from a host loses nothing`, async (t) => {
     const dir = realpathSync(await scratch(t))
-    const [source, trace] = [join(dir, 'source'), join(dir, 'trace')]
+    const source = join(dir, 'source')
+    const trace = join(dir, 'trace')
     for (const folder of ['anna/out', 'anna/logs/empty']) mkdirSync(join(source, folder), { recursive: true })
     for (let number = 0; number < count; number++) writeFileSync(join(source, 'anna/out', `${number}.pt`), 'weights')
     const program = [process.execPath, join(import.meta.dirname, '_downloading.ts'), dir, source]

@@ -159,8 +159,9 @@ export function encodeBlobManifest({ name, chunker, files, entries, hub, store }
 /** The digest that a manifest would have with only the names and contents of its files. Touching a file keeps it. */
 export function contentDigestOf({ bytes }: Pick<Manifest, 'bytes'>): Digest {
   const decoded = wire.BlobManifest.decode(bytes)
-  const files = decoded.files.map(({ mtimeUs: _, mode: __, ...content }) => content)
-  return hash('sha256', wire.BlobManifest.encode({ ...decoded, files, entries: [] }).finish())
+  decoded.files = decoded.files.map(({ mtimeUs: _, mode: __, ...content }) => content)
+  decoded.entries = []
+  return hash('sha256', wire.BlobManifest.encode(decoded).finish())
 }
 
 /** Decodes and validates a manifest, and checks its digest if one is given. Throws `manifest`. */

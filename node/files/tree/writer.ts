@@ -56,7 +56,7 @@ export async function writeTree<W extends Write>(
   const pause = pacer()
   const forEach = async (some: readonly W[], step: (write: W) => Promise<void> | void, atOnce = 1): Promise<void> => {
     let checkedFolder = ''
-    let diskFull: unknown
+    let diskFull: Error | undefined
     const attempt = async (write: W): Promise<void> => {
       await pause()
       if (errors.has(write) || diskFull !== undefined || signal?.aborted === true) return
@@ -66,7 +66,7 @@ export async function writeTree<W extends Write>(
         checkedFolder = dirname(write.path)
         await step(write)
       } catch (error) {
-        if (isDiskFull(error)) diskFull = error
+        if (isDiskFull(error)) diskFull = error as Error
         errors.set(write, error)
       }
     }

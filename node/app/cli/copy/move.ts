@@ -18,7 +18,8 @@ export async function moveInto(source: string, targetDir: string, targetName: st
   const writes: Write[] = []
   const queue = [{ from: source, name: targetName }]
   for (const { from, name } of queue) {
-    const [path, info] = [join(root, name), lstatSync(bytesOf(from))]
+    const path = join(root, name)
+    const info = lstatSync(bytesOf(from))
     const { mode, mtimeMs } = info
     if (statOf(path)?.isDirectory() === !info.isDirectory()) {
       const problem = info.isDirectory()
