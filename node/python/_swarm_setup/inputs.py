@@ -40,7 +40,11 @@ def digest(script: str, inputs: list[str], marks: dict[str, Mark], subdir: str =
 
 def build_digest(marks: dict[str, Mark], subdir: str) -> str:
     """What a project's build depends on besides the files that it opens, which its snapshot lists."""
-    names = [path for path in _below([SENT]) if _SOURCE_NAME.search(path)]
+    paths = _below([SENT])
+    names = [path for path in paths if _SOURCE_NAME.search(path)]
+    # A link such as `third_party/cutlass` chooses among directories of sources.
+    targets = {path: os.path.realpath(path) + "/" for path in paths if os.path.islink(path)}
+    names += [link for link, target in targets.items() if any(name.startswith(target) for name in names)]
     sources = [(path, os.readlink(path) if os.path.islink(path) else "") for path in sorted(names)]
     # These tell projects apart, so that one does not replace the snapshot of another.
     manifests = [content(os.path.join(SENT, subdir, name)) for name in ("pyproject.toml", "setup.py")]

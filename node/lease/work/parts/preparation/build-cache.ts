@@ -110,7 +110,9 @@ export class BuildCache implements ResolutionCache, WheelCache {
     if (store === undefined) return void (await build())
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
-    const { subdir } = await program.fields()
+    const { subdir, placed } = await program.fields()
+    // The files of an included path lie in the project, where the recorder sees what the build reads.
+    const data = info()?.data?.filter((set) => !placed.some((each) => each.name === set.name))
     const { digest } = await recorder.begin({ script: '', inputs: [], isBuild: true, subdir, localPaths })
     // The project's version and path end up in what is installed.
     const variables = withoutVariables(await program.fetchEnv(), UNUSED_BY_BUILDS)
@@ -120,6 +122,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
       units: [...new Set(effect.units.map(({ model }) => model))],
       withoutRay: undefined,
       files: digest,
+      data: data?.map((set) => `${set.name}=${set.manifest.sha256}`).toSorted(),
       localPaths,
       members: info()?.members?.toSorted()
     })
