@@ -89,9 +89,9 @@ async function holdOpen(t: ExecutionContext, path: string): Promise<() => Promis
   t.teardown(() => child.kill())
   await once(child.stdout, 'data')
   return async () => {
- child.stdin.end()
- await once(child, 'exit')
- }
+    child.stdin.end()
+    await once(child, 'exit')
+  }
 }
 
 test('a database that a program has open is not replaced, deleted or restored', async (t) => {

@@ -103,7 +103,7 @@ write("tmp/rows", "newer")`
 test('with --in-place, the home and /tmp return without their caches', (t) => {
   const script = `${CACHES}
 write("~/runs/3/model", "m"); link("3", "~/runs/latest"); link("~/runs/3/model", "~/best"); write("~/.tool/db", "d")
-write("~/output/a", "a"); write("tmp/done", ""); write("tmp/tmp_results/a"); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")
+write("~/output/a", "a"); write("tmp/done", ""); write("tmp/tmp_run_001/a"); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")
 write("work/ray_results/own", "r")`
   const { files, named } = resultOf(t, script, inPlace)
   delete files['swarm-home/runs/latest/model']
@@ -115,7 +115,7 @@ write("work/ray_results/own", "r")`
     'swarm-home/.tool/db': 'd',
     'swarm-home/output/a': 'a',
     'swarm-tmp/done': '',
-    'swarm-tmp/tmp_results/a': 'x',
+    'swarm-tmp/tmp_run_001/a': 'x',
     'ray_results/run/b': 'b',
     'program-ray_results/own': 'r',
     'program-swarm-home/own': 'o'

@@ -41,7 +41,7 @@ _RUNTIME_FILES = {
     r"|pip-[a-z-]+-\w{8}|wandb-\d+-.*|(hf_datasets|pytest-of)-.*|joblib_memmapping_folder_.*|dask-scratch-space.*"
     r"|\.tensorboard-info|\.X11-unix|\.X\d+-lock|\.ses|mat-debug-\d+\.log|tmpxft_.*"
     # The random names of Python's tempfile, of mktemp and of Rust. A name like tmp_results is the program's own.
-    r"|tmp(?!_[a-z]{7})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}",
+    r"|tmp(?!_[a-z]{3})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}",
 }
 # The default home is `/ray`, which has more of them.
 _OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part)-.*"

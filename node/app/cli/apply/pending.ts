@@ -44,9 +44,9 @@ export function pendingResult(context: Context, record: JobRecord | undefined): 
 
 async function applyPending(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
   if (!hasRun(view)) {
- await markSettled(context.dataDir, record)
- return undefined
- }
+    await markSettled(context.dataDir, record)
+    return undefined
+  }
   try {
     const { applyAndReport } = await import('./apply.ts')
     const { result: _, ...applied } = await applyAndReport({

@@ -7,6 +7,8 @@ import { fileNamingPath, namesPath } from './named-paths.ts'
 const PATHS = ['/srv/thèse (1)', '/home/ann']
 const TEXTS: Record<string, boolean> = {
   '/home/ann': true,
+  'cd ${RUNS:-/home/ann/runs}': true,
+  'cc -I/home/ann/include': true,
   'out: file:///home/ann/runs': true,
   '--data="/srv/thèse (1)/a"': true,
   [`${'x'.repeat(65_530)} /home/ann/a`]: true,

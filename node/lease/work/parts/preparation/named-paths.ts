@@ -10,7 +10,7 @@ function patternOf(paths: readonly string[]): RegExp {
       .toString('latin1')
       .replaceAll(/[^\w/]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)
   )
-  return new RegExp(String.raw`[^\w.~})-](?:${escaped.join('|')})[^\w.-]`)
+  return new RegExp(String.raw`(?:[^\w.~})-]|:-|\s-[A-Za-z])(?:${escaped.join('|')})[^\w.-]`)
 }
 
 export function namesPath(words: readonly string[], paths: readonly string[]): boolean {
@@ -24,7 +24,7 @@ export async function fileNamingPath(
   signal: AbortSignal
 ): Promise<string | undefined> {
   const pattern = patternOf(paths)
-  const overlap = Math.max(...paths.map((path) => Buffer.byteLength(path))) + 2
+  const overlap = Math.max(...paths.map((path) => Buffer.byteLength(path))) + 4
   const hasPath = async (file: string): Promise<boolean> => {
     let text = ' '
     for await (const chunk of createReadStream(file, { encoding: 'latin1', signal }) as AsyncIterable<string>) {
