@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
+import { DEPUTY } from '../../node/app/remote/commands.ts'
 import { run } from '../rootless/command.ts'
 import { SANDBOXES } from './_columns.ts'
 import { Network, type Placement } from './_network.ts'
@@ -107,6 +108,8 @@ kill -9 $!; ${WAIT}`
 test(`${NEEDS} a deputy gets the file of a detached job`, async (t) => {
   t.timeout(TIMEOUT_MS)
   await network.useDeputy()
-  const script = `job=$($RUN python3 count.py < list.txt); swarm --on deputy job wait $job 2>&1; echo "exit $?"`
-  t.regex(await shell('deputy', script, swarmRun(FULL, '--detach')), /lines: 3.*exit 0/s)
+  const script = `job=$($RUN python3 count.py < list.txt); swarm --on ${DEPUTY} job wait $job 2>&1; echo "exit $?"`
+  // Work goes only to a deputy whose host may see it.
+  const prefix = swarmRun(FULL, '--detach').replace('--only=full', '--only=full,host')
+  t.regex(await shell('deputy', script, prefix), /lines: 3.*exit 0/s)
 })
