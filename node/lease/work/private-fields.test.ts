@@ -48,10 +48,10 @@ test("a user's variable cannot request a volume", (t) => {
   t.deepEqual(withVolumes({ A: '1', SWARM_VOLUMES: '[{"name":"cache","path":"out"}]' }, []), { A: '1' })
 })
 
-test('declarations that do not fit into a variable, or are not valid, count as a difference', (t) => {
+test('declarations that do not fit into a variable are reported, and invalid ones count as a difference', (t) => {
   const sent = (requirements: string[]) =>
     decodeFields(encodeFields({ declared: { files: [{ from: 'a', requirements }] } }))
   t.deepEqual(sent(['six']).declared, { files: [{ from: 'a', requirements: ['six'] }] })
-  t.regex(String(sent(Array(20_000).fill('six')).declared?.known), /could not be checked/)
+  t.regex(String(sent(Array(20_000).fill('six')).declared?.notes), /could not be checked/)
   t.regex(String(decodeFields({ SWARM_DECLARED: '{' }).declared?.known), /could not be checked/)
 })

@@ -9,9 +9,9 @@ import sys
 
 from _swarm_files import prepared, volumes
 from _swarm_files.aliases import is_within
-from _swarm_files.changes import SENT, WORK
+from _swarm_files.changes import SENT
 from _swarm_lead import ADDRESS_FILE
-from _swarm_root import PROJECT, ROOT
+from _swarm_root import PROJECT, ROOT, WORK
 
 _DATA = f"{ROOT}/data"
 _shared_points = functools.cache(volumes.shared_points)
