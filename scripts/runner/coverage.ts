@@ -150,6 +150,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     TRANSFER_TEST
   ],
   'node/files/transfer/unshared': local('unshared'),
+  'node/files/tree': [TRANSFER_TEST, 'node/app/remote/power-cut.system.test.ts', 'testnet/guarantees/project.system.test.ts'],
   'node/files/web': [...local('images', 'proxy'), ...cli('run/buckets')],
 
   'node/jobs': [...local('job', 'users'), ...cli('run', 'receipts'), 'testnet/soak'],

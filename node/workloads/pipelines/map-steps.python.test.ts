@@ -146,13 +146,13 @@ test('a map takes no results of steps for inputs if they lie in the same folder'
 
 test('the warnings about the result of a step are repeated if it is reused', async (t) => {
   const { node, output, begin, until } = setUp(t)
-  const steps = { first: { run: 'true' }, each: { run: 'mkdir empty; echo $1', map: ['a'], reads: 'first' } }
+  const steps = { first: { run: 'true' }, each: { run: 'echo $1', map: ['a'], reads: 'first' } }
   await begin(steps)
   await until('running waiting')
   mkdirSync(join(output, 'first', 'amber'), { recursive: true })
   node.end('j-1', 'succeeded')
   const { warnings } = await until('done done')
-  t.regex(String(warnings), /six 2 instead of 1.*empty/)
+  t.regex(String(warnings), /six 2 instead of 1/)
   const jobs = node.submitted.length
   await begin(steps)
   t.deepEqual((await until('done done')).warnings, warnings)

@@ -191,6 +191,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const facts = { client, node, host, flags, env, submission, submitted, sinceAt, keepsApart, err: visible }
   // The job starts while its files are recorded.
   const recorded = options.hasOwnProgram === true ? Promise.resolve(undefined) : recordSubmission(facts)
+  await using cleanup = new AsyncDisposableStack()
+  cleanup.defer(async () => void (await recorded))
   const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
   const pending = recorded.then((record) => pendingResult(context, record))
   if (submission.after !== undefined && (await pending) !== undefined)
@@ -210,7 +212,6 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     for (const line of lines) err.line(line)
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
     printJobDetached(err, job)
-    await recorded
     // The providers' answers take a second, which a script that submits many jobs must not pay for each.
     if ((submission.waitMs ?? 0) > 0 && out.isTerminal) await warnDetached(handover.client, err, job)
     return ExitCode.ok

@@ -131,7 +131,6 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
     printJobDetached(output.err, job)
-    await options.pending
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
   } finally {
