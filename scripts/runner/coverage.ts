@@ -67,7 +67,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/requester': [...PROVIDER_LOSS_TESTS, ...local('users'), ...cli('strangers'), UNRESPONSIVE_PEER_TEST],
   'protocol/requester/payment': [...local('payment'), GUARANTEE_TESTS],
 
-  'node/app/apply': cli('apply/in-place', 'job/apply'),
+  'node/app/apply': [...cli('apply/in-place', 'job/apply'), 'testnet/guarantees/project.system.test.ts'],
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard', 'machines'), 'node/app/client', 'node/app/dashboard'],
   'node/app/cli': [...local('job', 'users'), REFUSAL_TEST],
@@ -150,7 +150,11 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     TRANSFER_TEST
   ],
   'node/files/transfer/unshared': local('unshared'),
-  'node/files/tree': [TRANSFER_TEST, 'node/app/remote/power-cut.system.test.ts', 'testnet/guarantees/project.system.test.ts'],
+  'node/files/tree': [
+    TRANSFER_TEST,
+    'node/app/remote/power-cut.system.test.ts',
+    'testnet/guarantees/project.system.test.ts'
+  ],
   'node/files/web': [...local('images', 'proxy'), ...cli('run/buckets')],
 
   'node/jobs': [...local('job', 'users'), ...cli('run', 'receipts'), 'testnet/soak'],

@@ -201,6 +201,11 @@ export class Job {
     if (layer !== undefined) await this.attach(layer.path, '/layer')
     await this.#attachOnce('/env', async ({ init, spec: { venv } }) => {
       if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
+      if (venv.startsWith('/work/'))
+        throw new PrivilegedError(
+          'attach-failed',
+          "the provider's Python is below /work, which jobs cover; its owner must run `swarm setup` with XDG_DATA_HOME elsewhere"
+        )
       using openPaths = this.#openPaths()
       const sources = [
         openPaths.directory('venv', venv),
