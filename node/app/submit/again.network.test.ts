@@ -28,7 +28,7 @@ async function setUp(t: ExecutionContext, files: Files, beforeExit = async (): P
   t.timeout(TIMEOUT_MS)
   let received: Received = { env: {}, files: [] }
   const network: TestNetwork = await TestNetwork.create(t, {
-    async program(_, { SWARM_DECLARED: _declared, SWARM_LOCAL_PATHS: _paths, TZ: _zone, ...env }) {
+    async program(_, { SWARM_DECLARED: _declared, SWARM_LOCAL_PATHS: _paths, SWARM_STDIN: _stdin, TZ: _zone, ...env }) {
       const own = join(network.dir, 'anna')
       const lease = readdirSync(own).find((name) => name.startsWith('double-')) ?? ''
       received = { env, files: readdirSync(join(own, lease, 'work')).filter((name) => name !== 'swarm-results') }
