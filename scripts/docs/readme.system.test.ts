@@ -79,10 +79,10 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
   t.is(code, 0, stdout)
   const shown = codeBlocks(readFileSync(join(ROOT, 'README.md'), 'utf8')).find(({ language }) => language === 'text')
   t.deepEqual(missingLines(shown?.text ?? 'no output', onScreen(stdout), ['ben', one.name, two.name]), [], stdout)
-  const results = readdirSync(join(folder, 'swarm-results'), { recursive: true }).map(String)
+  const results = readdirSync(join(folder, 'out'), { recursive: true }).map(String)
   t.is(results.filter((name) => name.endsWith('weights.npy')).length, 1)
   t.regex(
-    readFileSync(join(folder, 'swarm-results', results.find((name) => name.endsWith('log.txt')) ?? ''), 'utf8'),
+    readFileSync(join(folder, 'out', results.find((name) => name.endsWith('log.txt')) ?? ''), 'utf8'),
     /epoch/
   )
 })
