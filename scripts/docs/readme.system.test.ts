@@ -81,10 +81,7 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
   t.deepEqual(missingLines(shown?.text ?? 'no output', onScreen(stdout), ['ben', one.name, two.name]), [], stdout)
   const results = readdirSync(join(folder, 'out'), { recursive: true }).map(String)
   t.is(results.filter((name) => name.endsWith('weights.npy')).length, 1)
-  t.regex(
-    readFileSync(join(folder, 'out', results.find((name) => name.endsWith('log.txt')) ?? ''), 'utf8'),
-    /epoch/
-  )
+  t.regex(readFileSync(join(folder, 'out', results.find((name) => name.endsWith('log.txt')) ?? ''), 'utf8'), /epoch/)
 })
 
 it(`${NEEDS} the README's commands found a lab, and print an invitation to it`, async (t) => {
