@@ -40,7 +40,7 @@ test.serial('a job spends money only under a monthly limit, and only if its own 
   for (const price of ['100', '0.39USD']) t.is((await run(`--dry-run --max-price ${price}`)).code, 121, price)
 
   const { month } = node.limit.view()
-  const paid = await run('--max-price 0.40USD')
+  const paid = await run('--max-price 0.40USD --output out')
   t.is(paid.code, 0)
   t.regex(paid.stderr, /cost: 0.40 USD per hour.*anna bills you in a statement.*closed laptop/s)
   const [, billed] = /of unit time, ([\d.]+) USD/.exec(paid.stderr) ?? []
