@@ -43,7 +43,7 @@ export async function localResult(client: ApiClient, record: JobRecord, view: Jo
   const members = [...view.members, ...earlierMembers(events)]
   const doubts: Doubt[] = []
   // One stranger is enough, since members exchange files, and a restart restores those of earlier members.
-  if (!members.every(isTrusted) || (await hasFormerStranger(client, view, result))) doubts.push('stranger')
+  if (!members.every(isTrusted) || (await hasFormerStranger(client, members, result))) doubts.push('stranger')
   if (missingOutputs(result).length > 0) doubts.push('incomplete')
   const providers = new Set([...members, ...result.providers, ...(result.dropped ?? [])].map(({ peer }) => peer))
   return { result, folders, doubts, providers: [...providers] }
@@ -61,7 +61,11 @@ async function foldersOf({ providers }: JobResult, { output }: JobRecord): Promi
   return folders.every(isInOutput) ? folders : undefined
 }
 
-async function hasFormerStranger(client: ApiClient, { members }: JobView, result: JobResult): Promise<boolean> {
+async function hasFormerStranger(
+  client: ApiClient,
+  members: ReadonlyArray<{ peer: string }>,
+  result: JobResult
+): Promise<boolean> {
   const former = [...result.providers, ...(result.dropped ?? [])].filter(
     ({ peer }) => !members.some((member) => member.peer === peer)
   )
@@ -69,7 +73,8 @@ async function hasFormerStranger(client: ApiClient, { members }: JobView, result
   const { peer: self, networkMark } = await responseJson(client.status.$get())
   if (networkMark !== undefined) return false
   const { friends } = await responseJson(client.people.$get())
-  const known = friends.flatMap(({ machines }) => machines.map(({ peer }) => peer))
+  const { machines: own } = await responseJson(client.people.own.$get())
+  const known = [...own, ...friends.flatMap(({ machines }) => machines)].map(({ peer }) => peer)
   return former.some(({ peer }) => peer !== self && !known.includes(peer))
 }
 
