@@ -157,7 +157,7 @@ function printNextSteps(testnet: Testnet, requester: NodePlan): void {
     const execPrefix = `scripts/swarm-testnet exec --dir ${shellWord(testnet.dir)} ${requester.name}`
     print(`  ${execPrefix} scripts/swarm job list`)
     print(
-      `  ${execPrefix} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`
+      `  ${execPrefix} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -o example-output/train -- python train.py`
     )
     print(`  scripts/swarm-testnet status --dir ${shellWord(testnet.dir)}`)
     print(

@@ -301,7 +301,7 @@ function nextSteps(testnet: Testnet): string {
   return [
     '',
     'Try next:',
-    `  ${SUGGESTED_COMMANDS.testnet} exec${dirFlag} ${exampleNode?.name} swarm run --nodes 2 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`,
+    `  ${SUGGESTED_COMMANDS.testnet} exec${dirFlag} ${exampleNode?.name} swarm run --nodes 2 --cpus 1 --memory 1GB --working-dir testnet/examples/train -o example-output/train -- python train.py`,
     `  ${SUGGESTED_COMMANDS.testnet} exec${dirFlag} ${exampleNode?.name} swarm providers`,
     `  ${SUGGESTED_COMMANDS.testnet} kill${dirFlag} ${testnet.nodes[0]?.name}`,
     `  ${SUGGESTED_COMMANDS.testnet} down${dirFlag}`
