@@ -109,6 +109,7 @@ export const bench: Bench = {
       writeFileSync(join(cwd, 'requirements.txt'), 'pyarrow\n')
       await buildEnvironment(join(cwd, 'requirements.txt'))
       const flags = ['-y', '--nodes=2', '--shared=shared', '--requirements=requirements.txt', '--wait=2m']
+      flags.push('--output', join(folder, 'results'))
       const [file = '', ...args] = inNamespace(requester.namespace, [SWARM, 'run', ...flags, '--', 'python', 'main.py'])
       const env = testnetEnvironment(requester.env)
       const values: Record<string, number[]> = {}
