@@ -57,8 +57,8 @@ test(`${NEEDS} the commands for jobs find them in either place`, async (t) => {
   await check(t, [
     ['job show train', /no job 'train'/, 2],
     ['RUN --name=train --no-deputy -- python main.py early', /awake/],
-    ['job wait train', /I am early/],
-    ['RUN --name=train -- python main.py late', /close this machine/],
+    ['job wait train', /I am early[^]*added 1 file: answer\.txt/],
+    ['RUN --name=train --no-in-place -- python main.py late', /close this machine/],
     ['job wait train', /I am late[^]*'train' means the job j-\w+ on host/],
     ['ps', /train +host +succeeded.*\n.*train +here +succeeded/],
     ['job list --json', /^(?![^]*-remote\/)[^]*"deputy":\{"host":"host"\}/],

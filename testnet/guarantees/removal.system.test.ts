@@ -59,7 +59,8 @@ const ROWS: Row[] = [
   {
     title: 'restartable job: it resumes from its backup',
     workload: 'job',
-    fields: { ray: 'none', wait: '10m', minNodes: 1 },
+    // Otherwise `job wait` would write the gate to this machine's /tmp.
+    fields: { ray: 'none', wait: '10m', minNodes: 1, inPlace: false },
     wait: ['job', 'wait'],
     async isSaved(name) {
       const [view] = await network.jobs(name)

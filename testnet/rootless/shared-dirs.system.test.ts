@@ -6,7 +6,8 @@ import { output } from './command.ts'
 
 const test = CAN_SHARE ? onSite : ava.serial.skip
 const NEEDS = SITE_NEEDS.replace('root', 'root, sshfs, FUSE')
-const RUN = ['run', '-y', '--per-node', '--shared', 'out', '--ray', 'none', '--timeout', 'bids=50s']
+/** With `-o`, no job starts with the files of the one before. */
+const RUN = ['run', '-y', '-o', 'results', '--per-node', '--shared', 'out', '--ray', 'none', '--timeout', 'bids=50s']
 
 /** Hosts differ in who may open /dev/fuse, so the command gets a device file of its own, in its mount namespace. */
 function withFuse(mode: string, command: string[]): string[] {

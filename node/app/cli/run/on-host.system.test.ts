@@ -93,7 +93,8 @@ withSshd(
     })
     execFileSync('sh', ['-c', 'git init -q && git add -f tracked.bin'], { cwd: workDir })
     const text = `$(id) 'a' "b";`
-    await run(3, 'run', ...SMALL, '--no-strict', '-e', 'TOKEN', '--data', 'set=set', '--', 'sh', 'job.sh', text)
+    const flags = ['--no-strict', '--no-in-place', '-e', 'TOKEN', '--data', 'set=set']
+    await run(3, 'run', ...SMALL, ...flags, '--', 'sh', 'job.sh', text)
     t.deepEqual(read('swarm-results/*/lab/seen'), [`tracked\nrows\nof the laptop ${text}\n`])
     write(workDir, { 'set/rows': 'more rows\n' })
     const again = await run(0, 'job', 'again', 'job', '--dry-run')
@@ -218,7 +219,7 @@ withSshd('other commands, and hosts without a working Swarm, are refused by name
 withSshd("a result is applied to the laptop's paths [needs root, sshd]", async (t) => {
   const { workDir, run, startHost, read } = laptopAndHost(t)
   startHost()
-  await run(0, 'run', ...SMALL, '--in-place', '--', 'pwd >where')
+  await run(0, 'run', ...SMALL, '--', 'pwd >where')
   t.deepEqual(read('where'), [`${workDir}\n`])
   await run(0, 'run', ...SMALL, '--name', 'kept', '--result', 'provider', '--', 'echo new >model')
   await run(0, 'job', 'apply', 'kept')

@@ -53,7 +53,7 @@ onProvider(
     const requester = nodeOf('requester', { SWARM_OFFER: 'false', SWARM_BOOTSTRAP: addrs[0] })
     t.is((await requester.runInClone('start', '--detach')).code, 0)
 
-    const flags = ['--ray', 'none', '--gpus', 'A100', '--accept-claimed', '--wait', '10m', '--detach']
+    const flags = ['--ray', 'none', '--gpus', 'A100', '--accept-claimed', '--wait', '10m', '--detach', '--no-in-place']
     const submit = async (program: string): Promise<string> =>
       (await requester.run('run', ...flags, '--', 'python', '-c', program)).stdout.trim()
     const running = await submit(WAITS)
