@@ -50,7 +50,9 @@ function makeProject(name: string, row = FULL) {
     '--timeout=start=200s'
   ]
   const submit = async (command: string, ...more: string[]) => await swarm('run', ...flags, ...more, '--', command)
-  return { folder, git, swarm, submit, read: (file: string) => readFileSync(join(folder, file), 'utf8') }
+  const inShell = async (line: string) =>
+    await run(network.requester.command(['env', '-C', folder, 'sh', '-c', line, 'sh', ...flags]))
+  return { folder, git, swarm, submit, inShell, read: (file: string) => readFileSync(join(folder, file), 'utf8') }
 }
 
 function filesOf(folder: string): Tree {
@@ -137,4 +139,13 @@ test(`${NEEDS} large checkpoints travel again, and stay while queued work has pi
   t.is(code, 125)
   t.regex(stderr, /unfinished work still reads it: part-9\/model/)
   await swarm('cancel', 'reader')
+})
+
+test(`${NEEDS} a file on stdout gets what the program printed there, and nothing else`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { inShell, read } = makeProject('redirected')
+  const { code, stderr } = await inShell(`swarm run "$@" -- 'echo 1,2; echo slow >&2; printf 3,4' > scores.csv`)
+  t.is(code, 0, stderr)
+  t.is(read('scores.csv'), '1,2\n3,4')
+  t.regex(stderr, /^slow$/m)
 })

@@ -1,4 +1,6 @@
 /** `swarm run`: submits a program as a job, follows it, and exits with the program's exit code. */
+import { fstatSync } from 'node:fs'
+import { isatty } from 'node:tty'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { SubmittedJob } from '../../../jobs/job.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
@@ -128,7 +130,9 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     const fields = options.completeFields?.(amended) ?? amended
     return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
   })
-  const marks = options.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
+  const isPiped = options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept()
+  const programErr = isPiped ? output.err : options.stderr
+  const marks = programErr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const input = options.passesInput === true && flags.dryRun !== true ? findInput(flags.detach === true) : undefined
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
@@ -254,9 +258,15 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   return await (options.follow ?? watchJob)({
     ...watchOptions,
-    isRawLog: options.isRawLog === true,
-    stderr: options.stderr
+    isRawLog: isPiped || options.isRawLog === true,
+    stderr: programErr
   })
+}
+
+/** Whether the user has redirected only stdout, as in `> scores.csv`. It then gets what the local command would print. */
+function isStdoutKept(): boolean {
+  const out = fstatSync(1)
+  return out.isFile() ? out.ino !== fstatSync(2).ino : !isatty(1) && isatty(2)
 }
 
 /**

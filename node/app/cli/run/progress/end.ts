@@ -128,7 +128,7 @@ export async function printEnd(options: EndOptions, end: JobEnd): Promise<void> 
   else err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletionLines(holders)))
   await printExampleCounts(err, stderr ?? err, end.examples)
   printUnfinished(err, job, end.unfinished)
-  if (stderr !== undefined && end.exitCode === ExitCode.ok) printDifferences(stderr, view, result)
+  if (stderr !== undefined && stderr !== err && end.exitCode === ExitCode.ok) printDifferences(stderr, view, result)
 }
 
 function painter({ colors }: Sink, { cause }: Outcome): (text: string) => string {

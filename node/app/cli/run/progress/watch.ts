@@ -65,13 +65,14 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, isPerNode, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const clearingSink = {
-    ...logSink,
+  const clearing = (sink: Sink): Sink => ({
+    ...sink,
     line(text = '') {
       steps.clear()
-      logSink.line(text)
+      sink.line(text)
     }
-  }
+  })
+  const clearingSink = clearing(logSink)
   const hasRanks = options.needs?.perNode === true
   // On a terminal, strip control sequences, since the log is untrusted.
   const rawPrinter = (sink: Sink): LogPrinter =>
@@ -79,7 +80,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   const form = isBrief && logSink.isTerminal ? 'brief' : 'labelled'
   const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
-  const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr))
+  const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(clearing(stderr)))
   // Piped output is a result, so a gap in it is a failure.
   const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
   const printer: LogPrinter = {
