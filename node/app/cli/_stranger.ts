@@ -2,11 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
+import { Feature } from '../../../protocol/fit/features.ts'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { TestNetwork } from '../../jobs/running/_network.ts'
+import { TestNetwork, unit } from '../../jobs/running/_network.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
@@ -32,8 +33,10 @@ export async function besideStranger(t: ExecutionContext, name = OPEN_NETWORK): 
   const { workDir: cwd, env } = makePlace(t)
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const flags = { network: name, only: '' }
-  const stranger = await network.start('sam', 'provider', {}, flags)
-  const node = await network.start('ann', 'provider', {}, flags)
+  const versions = { swarm: swarmVersion(), ray: '2.60.0', python: '3.11', arch: 'x64', features: [Feature.inPlace] }
+  const settings = { units: [unit], diskMib: 10_000, versions }
+  const stranger = await network.start('sam', 'provider', { settings }, flags)
+  const node = await network.start('ann', 'provider', { settings }, flags)
   const dataDir = join(network.dir, 'ann')
   const sent: JobSubmission[] = []
   const submit = node.submit.bind(node)

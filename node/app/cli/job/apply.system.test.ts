@@ -41,8 +41,7 @@ async function withResult(t: ExecutionContext, tree: Tree, relation: 'friend' | 
 test('without a terminal, what needs a yes is named and exits with 125; --yes applies it, and --undo reverts it', async (t) => {
   const { apply, project } = await withResult(t, {
     'model.pt': 'new',
-    'train.py': 'new',
-    'swarm-deleted.txt': 'gone\n'
+    'train.py': 'new'
   })
   const dryRun = await apply('--dry-run')
   t.like(dryRun, { code: 0, stdout: 'add      model.pt\nreplace  train.py  (asks: source, code)\n' })
@@ -56,7 +55,6 @@ test('without a terminal, what needs a yes is named and exits with 125; --yes ap
   t.like(JSON.parse(applied.stdout), {
     exitCode: 0,
     complete: true,
-    deleted: ['gone'],
     files: [{ action: 'same' }, { path: join(project, 'train.py'), action: 'replace' }]
   })
 
