@@ -79,7 +79,9 @@ async function saveRecord(dataDir: string, record: JobRecord): Promise<void> {
   const open = projectPath(dataDir, 'open', rootOf(record))
   await makeFolder(open, 0o700)
   await replaceFile(recordFile(dataDir, record.job), JSON.stringify(record))
-  if (record.pending !== undefined || record.settledAt !== undefined) await replaceFile(join(open, record.job), '')
+  const marker = join(open, record.job)
+  const isOpen = record.pending !== undefined || record.settledAt !== undefined
+  if (isOpen && statOf(marker) === undefined) await replaceFile(marker, '')
 }
 
 /** A project's pending jobs, and the settled ones that overlapped with them, the oldest first. Forgets the others. */

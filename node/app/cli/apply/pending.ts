@@ -39,6 +39,8 @@ export interface PendingResult {
 /** Undefined unless the job's result is still to be applied. */
 export function pendingResult(context: Context, record: JobRecord | undefined): PendingResult | undefined {
   if (record?.pending === undefined) return undefined
+  // Loading takes a while, which passes unnoticed while the job runs.
+  import('./apply.ts').catch(() => {})
   return { record, apply: async (view) => await applyPending(context, record, view) }
 }
 

@@ -198,8 +198,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   await using cleanup = new AsyncDisposableStack()
   cleanup.defer(async () => void (await recorded))
   const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
-  const pending = recorded.then((record) => pendingResult(context, record))
-  if (submission.after !== undefined && (await pending) !== undefined)
+  const pending = recorded.then((record) => (flags.detach === true ? undefined : pendingResult(context, record)))
+  if (submission.after !== undefined && (await recorded)?.pending !== undefined)
     warn(visible, `this job gets the project as it is now, without the files of ${plain(submission.after.join(', '))}`)
   await options.onSubmitted?.(job, handover.client)
   const { needs } = submission
