@@ -1,7 +1,7 @@
 /** `swarm run` as a child process with a node double: steps, labels, exit codes and refusals. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
 import { JOB, OTHER, SELF } from '../http/_samples.ts'
 import type { Outcome } from '../../../protocol/messages/messages.ts'
 import { makePlace, serveDouble, swarm } from './_harness.ts'
@@ -10,8 +10,14 @@ import { FUNNEL, MEMBERS, outcome, PLAN, play } from './_play.ts'
 const LOG =
   'starting\n\u001b[36m(Worker pid=12, ip=100.64.0.1)\u001b[0m epoch 1\n(Worker pid=13, ip=100.64.0.2) epoch 1\nlast line without an end'
 
-test('stderr has numbered steps, stdout has the log labelled by provider, and the exit code is 0', async (t) => {
+/** The double's results are not on disk, so they cannot be applied. */
+function placeApart(t: ExecutionContext): ReturnType<typeof makePlace> {
   const place = makePlace(t)
+  return { ...place, env: { ...place.env, SWARM_IN_PLACE: 'false' } }
+}
+
+test('stderr has numbered steps, stdout has the log labelled by provider, and the exit code is 0', async (t) => {
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => play(node, outcome({}), LOG)
   const { code, stdout, stderr } = await swarm(['run', '--nodes', '2', '--', 'python', 'train.py'], {
@@ -35,7 +41,7 @@ test('stderr has numbered steps, stdout has the log labelled by provider, and th
 })
 
 test('steps of which the command has not heard when the job ends are shown all the same', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const { events } = node
   // The connection stands still after the second event.
@@ -51,7 +57,7 @@ test('steps of which the command has not heard when the job ends are shown all t
 })
 
 test("the program's own exit code is passed on, with the provider and the last lines", async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () =>
     play(
@@ -66,7 +72,7 @@ test("the program's own exit code is passed on, with the provider and the last l
 })
 
 test('with --quiet, a run that went well says nothing of its own, and one that failed says all', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const at = { cwd: place.workDir, env: place.env }
   const args = ['run', '--quiet', '--', 'python', 'train.py']
@@ -81,7 +87,7 @@ test('with --quiet, a run that went well says nothing of its own, and one that f
 })
 
 test('with --quiet, a run that went well still warns of a changed version and of a restart', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const { result } = node
   node.result = async (...args) => ({ ...(await result(...args)), packageChanges: ['six 1.17.0 instead of 1.16.0'] })
@@ -96,7 +102,7 @@ test('with --quiet, a run that went well still warns of a changed version and of
 })
 
 test('with --quiet, a run that went well still names what was left out of the upload', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const submit = node.submit.bind(node)
   node.submit = async (job) => {
@@ -118,7 +124,7 @@ const ENDS: Array<[Partial<Outcome>, number]> = [
 ]
 for (const [end, expected] of ENDS) {
   test(`the end ${end.cause}${end.signal === undefined ? '' : ` by ${end.signal}`} gives ${expected}`, async (t) => {
-    const place = makePlace(t)
+    const place = placeApart(t)
     const node = await serveDouble(t, place.dataDir)
     node.onSubmit = () => {
       play(node, outcome(end), '')
@@ -132,7 +138,7 @@ for (const [end, expected] of ENDS) {
 }
 
 test('a success with an incomplete result ends with 125, and says what is missing', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => {
     play(node, outcome({}), 'x\n')
@@ -146,7 +152,7 @@ test('a success with an incomplete result ends with 125, and says what is missin
 })
 
 test('missing files are named after every end, but only a success gets another exit code for them', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => {
     play(node, outcome({ cause: 'term-over' }), 'x\n')
@@ -163,7 +169,7 @@ test('missing files are named after every end, but only a success gets another e
 })
 
 test('if no provider takes the job, the exit code is 121, and each kind of refusal has its advice', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => {
     node.push({ event: 'job:offered' })
@@ -186,7 +192,7 @@ test('if no provider takes the job, the exit code is 121, and each kind of refus
 })
 
 test('with --json, stdout has one object and stderr has the log', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => play(node, outcome({ cause: 'provider-lost' }), 'hello\n')
   const { code, stdout, stderr } = await swarm(['run', '--json', '--', 'python', 'train.py'], {
@@ -199,7 +205,7 @@ test('with --json, stdout has one object and stderr has the log', async (t) => {
 })
 
 test('with --json, the program’s own exit code is called `program`, even if Swarm uses the same number', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => play(node, outcome({ cause: 'failed', exitCode: 121 }), '')
   const run = await swarm(['run', '--json', '--', 'python', 'train.py'], { cwd: place.workDir, env: place.env })
@@ -208,7 +214,7 @@ test('with --json, the program’s own exit code is called `program`, even if Sw
 })
 
 test('--dry-run prints the plan to stdout and runs nothing', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = ({ dryRun }) => {
     t.true(dryRun)
@@ -226,7 +232,7 @@ test('--dry-run prints the plan to stdout and runs nothing', async (t) => {
 })
 
 test('--detach prints only the id to stdout, and how to return to the job to stderr', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   await serveDouble(t, place.dataDir)
   const { code, stdout, stderr } = await swarm(['run', '-d', '--', 'python', 'train.py'], {
     cwd: place.workDir,
@@ -238,7 +244,7 @@ test('--detach prints only the id to stdout, and how to return to the job to std
 })
 
 test('if a region has no provider, the exit code is 121, and the advice is about other regions', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.state.found = { ...node.state.found, seen: 2 }
   node.onSubmit = () => {
@@ -253,7 +259,7 @@ test('if a region has no provider, the exit code is 121, and the advice is about
 })
 
 test('flags and variables reach the node, and the default result folder gets a .gitignore', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const args = [
     'run',
@@ -313,7 +319,7 @@ test('flags and variables reach the node, and the default result folder gets a .
 })
 
 test('flags before and after a job file, and a command after it, take precedence over its fields', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const file = join(place.workDir, 'job.yaml')
   writeFileSync(file, 'nodes: 2\nmemory: 3GB\nenv:\n  A: file\n  B: file\ncommand: python train.py --lr 1\n')
@@ -350,7 +356,7 @@ test('flags before and after a job file, and a command after it, take precedence
 })
 
 test('a job file of the examples is found from every folder', async (t) => {
-  const place = makePlace(t)
+  const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   const { code, stderr } = await swarm(['run', '-d', 'testnet/examples/torchrun/job.yaml'], {
     cwd: place.workDir,

@@ -40,7 +40,7 @@ test('without a terminal one line warns, also with --quiet, and the plan marks e
   t.regex(plan.stdout, /^sam +stranger /m)
   t.regex(plan.stdout, /^ann +mine /m)
   place.write('set.csv', '1')
-  const { code, stderr } = await run(`run -q ${both} --data set=set.csv ${PROGRAM}`)
+  const { code, stderr } = await run(`run -q ${both} --output out --data set=set.csv ${PROGRAM}`)
   t.is(code, 0)
   // Each stand-in provider writes its own name into a file.
   const rest = stderr.replace(/^warning: providers wrote different files.*\n/m, '')
