@@ -22,7 +22,7 @@ import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
 import type { ChunkTarget, ServedBlob } from './source.ts'
-import type { Attributes, Manifest } from './manifest.ts'
+import { type Attributes, type Manifest, secondsOf } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
@@ -184,7 +184,7 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     const { mtimeUs } = attributes
     if (((now?.mode ?? 0) & 0o777) !== modeOf(attributes)) chmodSync(path, modeOf(attributes))
     if (mtimeUs !== undefined && Math.abs((now?.mtimeMs ?? 0) * 1000 - mtimeUs) > 2)
-      utimesSync(path, mtimeUs / 1e6, mtimeUs / 1e6)
+      utimesSync(path, secondsOf(mtimeUs), secondsOf(mtimeUs))
   }
 
   /** Imports a complete file whose content is already verified. Rejects with `disk-full` or the file system's error. */
@@ -263,7 +263,7 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     await this.#withFile(file, async (handle) => {
       await writeAll(handle, bytes, at)
       // A program can ask for the time of a file that is still arriving. Not every file system takes one.
-      if (mtimeUs !== undefined) await handle.utimes(mtimeUs / 1e6, mtimeUs / 1e6).catch(() => {})
+      if (mtimeUs !== undefined) await handle.utimes(secondsOf(mtimeUs), secondsOf(mtimeUs)).catch(() => {})
     }).catch(asDiskError)
     if (this.#completesFile(file, index) && !(await this.#matchesDigest(file))) this.#discardCorruptFile(file)
     this.have.set(index)

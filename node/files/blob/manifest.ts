@@ -228,6 +228,11 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
   }
 }
 
+/** A time for `utimes`, which cuts it off at the microsecond. The nearest float is below that half of the time. */
+export function secondsOf(mtimeUs: number): number {
+  return (mtimeUs + 0.5) / 1e6
+}
+
 function attributesOf(mtimeUs: number, mode: number): Attributes {
   const isTime = mtimeUs > 0 && Number.isSafeInteger(mtimeUs)
   return { ...(isTime && { mtimeUs }), ...(mode !== 0 && { mode: mode & 0o777 }) }

@@ -2,6 +2,7 @@
 import { chmodSync, utimesSync } from 'node:fs'
 import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { secondsOf } from '../blob/manifest.ts'
 import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { CachedBlob } from '../blob/cached-blob.ts'
@@ -55,7 +56,7 @@ export async function fetchResult(
         const { mode = 0o644, mtimeUs } = resultManifest.files[file]!
         await blob.linkFile(file, to)
         ifSupported(() => chmodSync(to, (mode & 0o755) | 0o400))
-        if (mtimeUs !== undefined) ifSupported(() => utimesSync(to, mtimeUs / 1e6, mtimeUs / 1e6))
+        if (mtimeUs !== undefined) ifSupported(() => utimesSync(to, secondsOf(mtimeUs), secondsOf(mtimeUs)))
       }
       const hasLinks = await symlink('.', join(downloadDir, 'probe')).then(
         () => true,

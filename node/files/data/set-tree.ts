@@ -3,7 +3,7 @@ import { chmodSync, lutimesSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { parentOf } from '../archive/names.ts'
-import type { Manifest } from '../blob/manifest.ts'
+import { type Manifest, secondsOf } from '../blob/manifest.ts'
 
 export interface TreeOptions {
   /** Puts a file of the manifest at a path, whose directory exists. */
@@ -46,7 +46,7 @@ export async function createTree(root: string, { files, entries = [] }: Manifest
     await pause()
   }
   for (const { path, mtimeUs } of placed) {
-    if (mtimeUs !== undefined) ifSupported(() => lutimesSync(join(root, path), mtimeUs / 1e6, mtimeUs / 1e6))
+    if (mtimeUs !== undefined) ifSupported(() => lutimesSync(join(root, path), secondsOf(mtimeUs), secondsOf(mtimeUs)))
     await pause()
   }
 }
