@@ -74,7 +74,9 @@ for (const { line, file } of COMMANDS)
     const { stderr } = await piped(lineFor('flagged', `-d ${FLAGS}`))
     t.like(await sentAs('flagged'), EVERYTHING, stderr)
     t.notRegex(stderr, /your shell has more/)
-    t.true(existsSync((await sentAs('flagged'))?.repository?.stateFile ?? ''))
+    const stateFile = (await sentAs('flagged'))?.repository?.stateFile ?? ''
+    // A host deletes its copy as soon as the job no longer needs it.
+    t.true(line.includes('--on') ? stateFile.startsWith('/') : existsSync(stateFile))
     const said = await typed(lineFor('asked', '-d'), 'y\r')
     t.regex(said, /^ {2}data\/ .*^ {2}RUN_MODE\r?\nStrangers may receive.*Also send these to anyone\b/ms)
     t.like(await sentAs('asked'), EVERYTHING, said)
