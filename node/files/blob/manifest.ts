@@ -228,9 +228,10 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
   }
 }
 
-/** A time for `utimes`, which cuts it off at the microsecond. The nearest float is below that half of the time. */
+/** A time for `utimes`. The nearest float often lies in the microsecond before, and would be read back as that. */
 export function secondsOf(mtimeUs: number): number {
-  return (mtimeUs + 0.5) / 1e6
+  const seconds = mtimeUs / 1e6
+  return (seconds % 1) * 1e6 < mtimeUs % 1e6 ? (mtimeUs + 0.5) / 1e6 : seconds
 }
 
 function attributesOf(mtimeUs: number, mode: number): Attributes {
