@@ -113,7 +113,7 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
     t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
     t.regex(stderr, /not downloaded: .*\/elsewhere: written outside/)
     t.regex(stderr, /written outside the results: \S+ \/elsewhere \(10 B\)\n/)
-    t.is(stdout.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stdout)
+    t.is(stderr.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stderr)
   }
 })
 

@@ -227,10 +227,7 @@ it(`${NEEDS} after a lost connection the log goes on without gaps or repeats, an
   signalProgram(program)
   const { code, stdout, stderr } = await run.ended
   t.is(code, 0, stderr)
-  const lines = stdout
-    .trimEnd()
-    .split('\n')
-    .map((line) => line.replace(/^\[[^\]]*\] */, ''))
+  const lines = stdout.trimEnd().split('\n')
   const count = lines.length - 1
   t.deepEqual(lines, [...Array.from({ length: count }, (_, i) => `line ${i}`), `last ${count}`])
   t.deepEqual(readFileSync(join(output, 'log.txt'), 'utf8').trimEnd().split('\n'), lines)

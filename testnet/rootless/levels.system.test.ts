@@ -25,7 +25,7 @@ test(`a container offers only after consent, only to friends, and only what it h
   await pod.invite(laptop)
   t.regex((await laptop.swarm('providers')).stderr, /pod: process sandbox, without .*images, --apt, volumes/)
   const ran = await laptop.swarm(...RUN, '--egress', 'internet', '--', 'echo', 'hello')
-  t.like(ran, { code: 0, stdout: '[pod] hello\n' }, ran.stderr)
+  t.like(ran, { code: 0, stdout: 'hello\n' }, ran.stderr)
   t.regex(ran.stderr, /pod: process sandbox, without network isolation/)
   for (const [words, why] of [
     ['--isolation full -- true', /needs full, has the process sandbox/],
@@ -37,7 +37,7 @@ test(`a container offers only after consent, only to friends, and only what it h
 
   // Although it costs more.
   await laptop.ok('provider', 'set', '--offer', '--price', '5')
-  t.is(await laptop.ok(...RUN, '--isolation', 'paths', '--', 'pwd'), `[laptop] ${laptop.place.project}\n`)
+  t.is(await laptop.ok(...RUN, '--isolation', 'paths', '--', 'pwd'), `${laptop.place.project}\n`)
 })
 
 test(`root without WireGuard runs jobs in the full sandbox, but only after consent ${NEEDS}`, async (t) => {
@@ -47,7 +47,7 @@ test(`root without WireGuard runs jobs in the full sandbox, but only after conse
   t.false((await root.json<NodeStatus>('status')).provider.settings.offering)
   await root.ok('provider', 'set', '--sandbox', 'auto')
   t.regex(await root.ok('status'), /sandbox +full; network: streams/)
-  t.is(await root.ok(...RUN, '--isolation', 'full', '--', 'pwd'), `[server] ${root.place.project}\n`)
+  t.is(await root.ok(...RUN, '--isolation', 'full', '--', 'pwd'), `${root.place.project}\n`)
 
   await root.ok('provider', 'set', '--sandbox', 'full')
   t.false((await root.json<NodeStatus>('status')).provider.settings.offering)

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { JOB, OTHER, SELF } from '../http/_samples.ts'
 import type { Outcome } from '../../../protocol/messages/messages.ts'
+import { markAsStderr } from '../../files/logs/log-marks.ts'
 import { makePlace, serveDouble, swarm } from './_harness.ts'
 import { FUNNEL, MEMBERS, outcome, PLAN, play } from './_play.ts'
 
@@ -38,6 +39,16 @@ test('stderr has numbered steps, stdout has the log labelled by provider, and th
   t.regex(stderr, /signed by both/)
   t.regex(stderr, /swarm job show j-\w+ --timing/)
   t.notRegex(stdout + stderr, /\u001b/)
+})
+
+test("a script's pipe gets the bytes of a program on one provider, and its stderr stays apart", async (t) => {
+  const place = placeApart(t)
+  const node = await serveDouble(t, place.dataDir)
+  node.onSubmit = () => play(node, outcome({}), `1,2\r\n${markAsStderr(Buffer.from('slow\n')).toString()}3,4`)
+  const { code, stdout, stderr } = await swarm(['run', '--', 'predict'], { cwd: place.workDir, env: place.env })
+  t.deepEqual({ code, stdout }, { code: 0, stdout: '1,2\r\n3,4' }, stderr)
+  t.regex(stderr, /^slow$/m)
+  t.like(node.calls.findLast(([name]) => name === 'submit')?.[1], { marksStderr: true })
 })
 
 test('steps of which the command has not heard when the job ends are shown all the same', async (t) => {

@@ -81,12 +81,11 @@ export function logPrinter(
     const currentMembers = members()
     const { provider, text } = labelLine(line, currentMembers)
     if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
-    if (form === 'unlabelled' || (form === 'brief' && currentMembers.length <= 1)) return sink.line(coloured(text))
+    const shown = sink.isTerminal || form === 'unlabelled' ? coloured(text) : text
+    if (form === 'unlabelled' || (form === 'brief' && currentMembers.length <= 1)) return sink.line(shown)
     const width = Math.max(0, ...currentMembers.map(({ name }) => plain(name).length))
     const memberIndex = currentMembers.findIndex(({ name }) => name === provider)
-    sink.line(
-      `${providerColor(sink, memberIndex)(`[${plain(provider)}]`.padEnd(width + 2))} ${sink.isTerminal ? coloured(text) : text}`
-    )
+    sink.line(`${providerColor(sink, memberIndex)(`[${plain(provider)}]`.padEnd(width + 2))} ${shown}`)
   }
   return {
     write(bytes) {

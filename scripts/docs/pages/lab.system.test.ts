@@ -20,7 +20,7 @@ const page = pagesOn({
 
 page('docs/start/share-a-lab.md', {
   machine: 'anna',
-  after: ({ t, printed }) => void t.regex(printed, /^\[anna\] epoch 8/m),
+  after: ({ t, printed }) => void t.regex(printed, /^epoch 8/m),
   prepare: async ({ stage: { testnet }, at }) => {
     for (const name of ['laptop', 'ben', 'anna']) {
       await testnet.stop(at(name).node)

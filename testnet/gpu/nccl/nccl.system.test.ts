@@ -40,7 +40,7 @@ test('[needs root, namespaces, gcc, x86-64] NCCL mock: libnccl connects two prov
     'cat /etc/nccl.conf; python ring.py'
   )
   t.not(overridden.code, 0)
-  t.regex(overridden.stdout + overridden.stderr, /\] NCCL_NET=IB$.*Failed to initialize any NET plugin/ms)
+  t.regex(overridden.stdout + overridden.stderr, /\bNCCL_NET=IB$.*Failed to initialize any NET plugin/ms)
 
   await desk.start('--sandbox', 'auto')
   await desk.invite(cluster)

@@ -81,8 +81,8 @@ onProvider(
 
     const ran = await requester.run(...args, '--output', 'back', '--', 'python', 'train.py')
     t.is(ran.code, 3, ran.stderr)
-    t.regex(ran.stdout, /\[alice\] \(work pid=\d+\) from a worker\n/)
-    t.regex(ran.stdout, /\[alice\] from the driver hello\n/)
+    t.regex(ran.stdout, /\(work pid=\d+\)\S* from a worker\n/)
+    t.regex(ran.stdout, /^from the driver hello$/m)
     t.deepEqual(
       [...ran.stderr.matchAll(/\[(\d)\/9\]/g)].map(([, number]) => number),
       ['1', '2', '3', '4', '5', '6', '7', '8', '9']

@@ -130,7 +130,9 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     const fields = options.completeFields?.(amended) ?? amended
     return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
   })
-  const isPiped = options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept()
+  const isOneProgram = options.hasOwnProgram !== true && !maySpanNodes(draft.body.needs)
+  const isPiped =
+    options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept(isOneProgram)
   const programErr = isPiped ? output.err : options.stderr
   const marks = programErr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const input = options.passesInput === true && flags.dryRun !== true ? findInput(flags.detach === true) : undefined
@@ -263,10 +265,14 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   })
 }
 
-/** Whether the user has redirected only stdout, as in `> scores.csv`. It then gets what the local command would print. */
-function isStdoutKept(): boolean {
-  const out = fstatSync(1)
-  return out.isFile() ? out.ino !== fstatSync(2).ino : !isatty(1) && isatty(2)
+/**
+ * Whether stdout goes elsewhere than stderr, as in `> scores.csv`. It then gets what the local command would print. In
+ * a script, the pipe of a job with several providers is taken for a log, which needs their names.
+ */
+function isStdoutKept(isOneProgram: boolean): boolean {
+  const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
+  if (isatty(1) || (out.dev === err.dev && out.ino === err.ino)) return false
+  return isOneProgram || out.isFile() || isatty(2)
 }
 
 /**

@@ -32,7 +32,7 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   dataDir?: string
   /** Whether this command submitted the job. Without a terminal, it then cancels a job that stays unreachable. */
   ownsJob?: boolean
-  /** Whether to print the log exactly as the program wrote it. By default, each line is prefixed with its provider. */
+  /** Whether to print the log exactly as the program wrote it. By default, several providers' lines get their names. */
   isRawLog?: boolean
   /** Resolves with the result that is applied when the job has ended, if there is one. */
   pending?: Promise<PendingResult | undefined>
@@ -50,7 +50,6 @@ const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planne
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {
   const { client, output, job, left: interruptSignal, sinceAt } = options
-  const isBrief = output.err.isBrief === true
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
@@ -78,8 +77,8 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const rawPrinter = (sink: Sink): LogPrinter =>
     sink.isTerminal ? logPrinter(sink, () => [], 'unlabelled') : programOutput(sink, output.err, hasRanks)
   const { stderr } = options
-  const form = isBrief && logSink.isTerminal ? 'brief' : 'labelled'
-  const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
+  const merged =
+    options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, 'brief')
   const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(clearing(stderr)))
   // Piped output is a result, so a gap in it is a failure.
   const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
