@@ -59,11 +59,10 @@ function isApplied({ submission, flags, keepsApart }: Submitted, config: NodeLoc
 }
 
 async function recordOf(options: Submitted): Promise<JobRecord> {
-  const { client, node, host, submission, submitted, sinceAt, flags, env } = options
+  const { node, host, submission, submitted, sinceAt, flags, env } = options
   const workingDir = await realPathOf(workingDirOf(submission))
   const root = projectRoot(workingDir, env)
-  const hasProjectKey = node.config.projectKey !== undefined
-  const recipients = await recipientsOf(client, env['SWARM_ON'] ?? '', submission.only, hasProjectKey).catch(() => {})
+  const recipients = await recipientsOf(options, env, submission.only).catch(() => {})
   const pending = { isYes: flags.yes === true, isStrict: resolveStrict(submission, node.config) }
   return {
     job: submitted.job,

@@ -150,8 +150,7 @@ async function itemsOf(
   if (!destination.isAsking && own.length === 0)
     return missing.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
   const rule = project.fields.only ?? destination.only
-  const hasProjectKey = destination.node.config.projectKey !== undefined
-  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule, hasProjectKey)
+  const recipients = await recipientsOf(destination, env, rule)
   // A re-run already has these fields, but its audience may have grown.
   const groups = Map.groupBy(inherited, ({ kind, name }) =>
     kind === 'path' || kind === 'variable' || isGitHistory({ kind, name }) ? `${kind} ${name}` : kind

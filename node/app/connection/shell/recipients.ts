@@ -4,6 +4,7 @@ import { commaList } from '../../../core/text/comma-list.ts'
 import { ANYONE, defaultOnly, nameKey, othersText } from '../../../core/text/only.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Audience } from '../../submit/shell/consent.ts'
+import type { NodeLocation } from '../connect.ts'
 
 export interface Recipients {
   audience: Audience
@@ -13,16 +14,12 @@ export interface Recipients {
   only?: string
 }
 
-/**
- * @param host of `--on`, or empty
- * @param hasProjectKey the machines that accept it count as friends
- */
 export async function recipientsOf(
-  client: ApiClient,
-  host: string,
-  jobRule: string | undefined,
-  hasProjectKey: boolean
+  { client, node }: { client: ApiClient; node: NodeLocation },
+  env: NodeJS.ProcessEnv,
+  jobRule: string | undefined
 ): Promise<Recipients> {
+  const host = env['SWARM_ON'] ?? ''
   const [rule, { friends, friendsProviders = {} }, { tokens }, { network, networkMark }] = await Promise.all([
     jobRule ?? responseJson(client.privacy.$get()).then(({ only }) => only),
     responseJson(client.people.$get()),
@@ -32,7 +29,7 @@ export async function recipientsOf(
   // These count as friends too, but their machines come and go, so a rule cannot list them.
   const groups = [
     ...tokens.flatMap(({ id, mine }) => (mine ? [] : `the machines of join token ${id}`)),
-    ...(hasProjectKey ? ['the machines of your project key'] : [])
+    ...(node.config.projectKey === undefined ? [] : ['the machines of your project key'])
   ]
   const friendNames = [...friends.map(({ name }) => name), ...groups]
   const words = commaList(rule || defaultOnly(network, networkMark !== undefined))

@@ -21,11 +21,10 @@ export async function returnedPaths(
 ): Promise<string[]> {
   if (project === undefined || !(project.fields.inPlace ?? node.config.inPlace)) return []
   const { fields, env } = project
-  const hasProjectKey = node.config.projectKey !== undefined
   const { include, sizeBytes } = await findReturned(
     project,
     node.dataDir,
-    async () => (await recipientsOf(client, env['SWARM_ON'] ?? '', fields.only ?? only, hasProjectKey)).audience
+    async () => (await recipientsOf({ client, node }, env, fields.only ?? only)).audience
   )
   if (sizeBytes > LARGE_BYTES) {
     const time = duration((sizeBytes * 8) / ASSUMED_MBIT_PER_S / 1000)
