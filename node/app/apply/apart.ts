@@ -21,13 +21,17 @@ export async function whyApart(
   record: JobRecord,
   folders: readonly string[]
 ): Promise<Apart | undefined> {
+  const isOnBranch = branchOf(rootOf(record)) === record.branch
+  // This job has started from another's files if they were applied before.
+  const others = openRecords(dataDir, rootOf(record)).filter(
+    ({ output, settledAt = Infinity }) => output !== record.output && settledAt >= record.submittedAt
+  )
+  if (isOnBranch && others.length === 0) return undefined
   const own = filesIn(folders, record)
   if (own.size === 0) return undefined
-  if (branchOf(rootOf(record)) !== record.branch) return { reason: 'branch' }
+  if (!isOnBranch) return { reason: 'branch' }
   const large = new LargeFiles(dataDir)
-  for (const other of openRecords(dataDir, rootOf(record))) {
-    // This job has started from that one's files if they were applied before.
-    if (other.output === record.output || (other.settledAt ?? Infinity) < record.submittedAt) continue
+  for (const other of others) {
     for (const [path, from] of filesIn(membersOf(other), other)) {
       const ownFrom = own.get(path)
       if (ownFrom !== undefined && (await differ(ownFrom, from, large)))
@@ -38,7 +42,7 @@ export async function whyApart(
 }
 
 /** Empty until its result arrives. The later of two jobs then finds the overlap. */
-function membersOf({ output }: JobRecord): string[] {
+export function membersOf({ output }: JobRecord): string[] {
   const names = statOf(output)?.isDirectory() === true ? namesIn(output) : []
   return names.map((name) => join(output, name)).filter((path) => statOf(path)?.isDirectory())
 }

@@ -1,27 +1,24 @@
 /** What a project's uploaded files were at a submission, which tells the user's later edits from what the job got. */
-import { readFileSync, rmSync, type Stats } from 'node:fs'
+import type { Stats } from 'node:fs'
 import { join } from 'node:path'
-import * as z from 'zod'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
+import { readJsonSync } from '../../core/text/json.ts'
 import type { Included } from '../../files/archive/include/included.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
-import { namesIn, stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
+import { stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { type JobRecord, recentJobs, recordsFolder } from './record.ts'
+import { type JobRecord, recentJobs, recordsFolder, removeExpired } from './record.ts'
 
 /** A submission must not wait for checkpoints to be read. */
 const MAX_READ_BYTES = 16 << 20
-const KEPT_MS = 30 * 86_400_000
 
-const SentSchema = z.object({
-  stamp: z.string(),
+export interface Sent {
+  stamp: string
   /** Absent for a large file, and for one of a dataset. */
-  version: z.string().optional()
-})
-
-export type Sent = z.infer<typeof SentSchema>
+  version?: string | undefined
+}
 
 /** By absolute path. */
 export type Baseline = ReadonlyMap<string, Sent>
@@ -61,19 +58,12 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
   const folder = baselinesFolder(dataDir)
   await makeFolder(folder, 0o700)
   await replaceFile(join(folder, job), JSON.stringify([...baseline]), { isDurable: false })
-  for (const name of namesIn(folder))
-    if ((statOf(join(folder, name))?.mtimeMs ?? Infinity) < submittedAt - KEPT_MS)
-      rmSync(join(folder, name), { force: true })
+  removeExpired(folder, job)
 }
 
 /** Empty if there is none, or if it is damaged. */
 export function readBaseline(dataDir: string, job: string): Baseline {
-  try {
-    const stored: unknown = JSON.parse(readFileSync(join(baselinesFolder(dataDir), job), 'utf8'))
-    return new Map(z.array(z.tuple([z.string(), SentSchema])).parse(stored))
-  } catch {
-    return new Map()
-  }
+  return new Map(readJsonSync<Array<[string, Sent]>>(join(baselinesFolder(dataDir), job)))
 }
 
 /** @param version that of the file as it is now */

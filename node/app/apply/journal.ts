@@ -3,7 +3,7 @@
  * the disk may have either of its versions.
  */
 import { hash } from 'node:crypto'
-import { readdirSync, realpathSync, rmSync } from 'node:fs'
+import { realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { withFileLock } from '../../core/disk/file-lock.ts'
@@ -13,11 +13,8 @@ import { readJsonSync } from '../../core/text/json.ts'
 import { internalError } from '../command/errors.ts'
 import { statOf } from '../../files/tree/disk.ts'
 import { LargeFiles } from './large-files.ts'
-import { type JobRecord, readRecord, recordsFolder } from './record.ts'
+import { type JobRecord, readRecord, recordsFolder, removeExpired } from './record.ts'
 
-/** Replaced files can be checkpoints of many gigabytes. */
-export const UNDO_DAYS = 30
-const DAY_MS = 86_400_000
 const LOCK_TIMEOUT_MS = 10 * 60_000
 
 const ChangeSchema = z.object({
@@ -107,7 +104,7 @@ export async function withJournal<T>(
 ): Promise<T> {
   const timeout = AbortSignal.timeout(LOCK_TIMEOUT_MS)
   const lockedWork = async (): Promise<T> => {
-    removeOldJournals(dataDir, job)
+    removeExpired(journalsFolder(dataDir), job)
     return await work(new Journal(dataDir, job))
   }
   try {
@@ -120,12 +117,4 @@ export async function withJournal<T>(
 
 function journalsFolder(dataDir: string): string {
   return join(realpathSync(recordsFolder(dataDir)), 'applied')
-}
-
-function removeOldJournals(dataDir: string, currentJob: string): void {
-  const folder = journalsFolder(dataDir)
-  for (const job of statOf(folder) === undefined ? [] : readdirSync(folder)) {
-    const ageMs = Date.now() - (statOf(join(folder, job))?.mtimeMs ?? Date.now())
-    if (job !== currentJob && ageMs > UNDO_DAYS * DAY_MS) rmSync(join(folder, job), { recursive: true, force: true })
-  }
 }

@@ -62,6 +62,8 @@ export class Protection {
   readonly #searchPath: string[]
   readonly #swarmFolders: string[]
   readonly #markers: Set<string>
+  /** The files of a result share most of their parents. */
+  readonly #reasons = new Map<string, ProtectedReason | undefined>()
 
   constructor({ project, home, searchPath, swarmFolders, markers }: Surroundings) {
     this.#project = fold(project)
@@ -74,13 +76,15 @@ export class Protection {
 
   reasonFor(realPath: string): ProtectedReason | undefined {
     const path = fold(realPath)
-    if (this.#swarmFolders.some((folder) => isWithin(path, folder))) return 'swarm'
-    for (const step of [...parentsOf(path), path]) {
-      const reason = this.#reasonForStep(step)
+    const steps = [...parentsOf(path), path]
+    if (this.#swarmFolders.some((folder) => steps.includes(folder))) return 'swarm'
+    for (const step of steps) {
+      if (!this.#reasons.has(step)) this.#reasons.set(step, this.#reasonForStep(step))
+      const reason = this.#reasons.get(step)
       if (reason !== undefined) return reason
     }
     const isSearched = (folder: string): boolean =>
-      this.#holdsProject(folder) ? dirname(path) === folder : isWithin(path, folder)
+      dirname(path) === folder || (steps.includes(folder) && !this.#holdsProject(folder))
     return this.#searchPath.some(isSearched) ? 'search-path' : undefined
   }
 

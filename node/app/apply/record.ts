@@ -10,12 +10,15 @@ import { cliFilePath } from '../../core/config/root-settings.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { statOf } from '../../files/tree/disk.ts'
+import { namesIn, statOf } from '../../files/tree/disk.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 
 /** A short job, such as an evaluation, must not hide the training before it. */
 const MAX_RECENT_JOBS = 5
 const MAX_PACKING_MS = 10 * 60_000
+/** Replaced files can be checkpoints of many gigabytes. */
+export const UNDO_DAYS = 30
+const DAY_MS = 86_400_000
 
 const JobId = z.string().regex(/^[\w-]+$/)
 const RealPath = z.string().startsWith('/')
@@ -34,7 +37,7 @@ const RecordSchema = z.object({
   output: RealPath,
   /** The variable PATH, which may be another when the result is applied. */
   searchPath: z.string(),
-  /** The root of its git repository, if that is not `project`. */
+  /** The root of its git repository, or the working directory. */
   root: RealPath.optional(),
   /** As `branchOf` gives it. */
   branch: z.string().optional(),
@@ -107,6 +110,14 @@ export function recentRecords(project: string): JobRecord[] {
   return [...new Set(dataDirs.values())].flatMap((dataDir) =>
     recentJobs(dataDir, project).flatMap((job) => readRecord(dataDir, job) ?? [])
   )
+}
+
+/** Removes what other jobs have had in this directory for longer than `UNDO_DAYS`. */
+export function removeExpired(folder: string, currentJob: string): void {
+  for (const job of statOf(folder) === undefined ? [] : namesIn(folder)) {
+    const ageMs = Date.now() - (statOf(join(folder, job))?.mtimeMs ?? Date.now())
+    if (job !== currentJob && ageMs > UNDO_DAYS * DAY_MS) rmSync(join(folder, job), { recursive: true, force: true })
+  }
 }
 
 export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): string {

@@ -85,7 +85,7 @@ export async function survey(result: ResultToApply): Promise<Facts> {
 }
 
 async function realPathsOf(paths: readonly string[]): Promise<string[]> {
-  return await Promise.all([...new Set(paths)].map(async (path) => await realPathOf(path).catch(() => path)))
+  return await Promise.all([...new Set(paths)].map(async (path) => await realPathOf(path).catch(() => resolve(path))))
 }
 
 async function returnedIn(folder: string, { dataDir, record, signal }: ResultToApply): Promise<Returned[]> {

@@ -60,7 +60,7 @@ export async function runOnHost(
   }
 }
 
-async function linkToDeputy(local: NodeLocation, invocation: Invocation<object>): Promise<HostLink> {
+export async function linkToDeputy(local: NodeLocation, invocation: Invocation<object>): Promise<HostLink> {
   const client = await ensureNode(local, invocation)
   const { deputy } = await responseJson(client.deputy.$get({ query: {} }))
   if (deputy === undefined) throw new UsageError('you have no deputy', '`swarm deputy hosts` lists who would run one')

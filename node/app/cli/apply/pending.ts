@@ -7,6 +7,7 @@ import { realPathOf } from '../../../files/data/disk-files.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { JobView } from '../../../jobs/job.ts'
+import { membersOf } from '../../apply/apart.ts'
 import type { Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -107,14 +108,19 @@ export async function applyFinished(
   }
 }
 
-/** Asks no deputy, since a script that submits many jobs would wait for it each time. */
+/** Asks no deputy, and this machine's node only about results that are here, since a script may submit many jobs. */
 async function nameFinished(
   invocation: Invocation<object>,
   node: NodeLocation,
   pending: readonly JobRecord[],
   terminal: Output
 ): Promise<void> {
-  const own = pending.filter(({ host }) => host === (invocation.env['SWARM_ON'] ?? '')).slice(0, MAX_NAMED_JOBS)
+  const own = pending
+    .filter(
+      (record) =>
+        record.host === (invocation.env['SWARM_ON'] ?? '') && (record.host !== '' || membersOf(record).length > 0)
+    )
+    .slice(0, MAX_NAMED_JOBS)
   const ended = await endedJobs(own, async () => await ensureNode(node, invocation), node, terminal)
   const records = ended.flatMap(({ record, view }) => (hasRun(view) ? record : []))
   if (records[0] === undefined) return
@@ -170,13 +176,10 @@ async function clientFor(
   const current = invocation.env['SWARM_ON'] ?? ''
   if (host !== current && (host !== DEPUTY || current !== ''))
     throw new Error(`only \`swarm ${host === '' ? '' : `--on ${host} `}job wait\` applies them`)
-  const client = await ensureNode(node, invocation)
-  if (host === current) return client
-  const { deputy } = await responseJson(client.deputy.$get({ query: {} }))
-  if (deputy === undefined) throw new Error('you no longer have a deputy')
-  const { openDeputyLink } = await import('../../remote/deputy-link.ts')
+  if (host === current) return await ensureNode(node, invocation)
+  const { linkToDeputy } = await import('../../remote/on-host.ts')
   const { serveProxy } = await import('../../remote/proxy-socket.ts')
-  const link = cleanup.use(await openDeputyLink(node.socket, deputy.host.name))
+  const link = cleanup.use(await linkToDeputy(node, invocation))
   return apiClient(cleanup.use(await serveProxy(link, node, invocation, true)).socket)
 }
 

@@ -1,7 +1,6 @@
 /** `swarm job apply JOB`: puts a result where the local run would have written it. */
 import { undoResult } from '../../apply/apply.ts'
-import { UNDO_DAYS } from '../../apply/journal.ts'
-import { applyCommand, type JobRecord, readRecord } from '../../apply/record.ts'
+import { applyCommand, type JobRecord, readRecord, UNDO_DAYS } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
