@@ -90,12 +90,13 @@ const EXAMPLE =
 /** Also escapes such as `\n` and `\u003d` in JSON, `%3D` in a URL, and the colors of a log or a notebook's traceback. */
 const WORD_BOUNDARY = /(?:^|[^a-z\d]|\\(?:\w|x[\da-f]{2}|u[\da-f]{4})|%[\da-f]{2}|\[[\d;]*[mK])$/i
 const MAX_ESCAPE_LENGTH = 24
+const RECORD_DIGEST_LENGTH = ',sha256=,'.length + 43
 
 export function tokensIn(text: string, formats?: readonly TokenFormat[]): Token[] {
   if (!ANY_FORMAT.test(text)) return []
   return FORMATS.filter(([format]) => formats?.includes(format) ?? true).flatMap(([format, { pattern, isHarmless }]) =>
     [...text.matchAll(new RegExp(pattern, 'g'))]
-      .filter(({ index }) => format === 'urlPassword' || startsWord(text, index))
+      .filter(({ index }) => format === 'urlPassword' || (startsWord(text, index) && !isInDigest(text, index)))
       .filter(([token]) => !EXAMPLE.test(token) && isHarmless?.(token) !== true)
       .map(({ 0: token, index }) => ({ format, text: token, index }))
   )
@@ -107,6 +108,13 @@ export function hasToken(text: string, formats?: readonly TokenFormat[]): boolea
 
 function startsWord(text: string, index: number): boolean {
   return WORD_BOUNDARY.test(text.slice(Math.max(0, index - MAX_ESCAPE_LENGTH), index))
+}
+
+/** A wheel's RECORD has thousands of digests in URL-safe base64, so some begin as a token does. */
+function isInDigest(text: string, index: number): boolean {
+  const start = Math.max(0, index - RECORD_DIGEST_LENGTH)
+  const digests = text.slice(start, index + RECORD_DIGEST_LENGTH).matchAll(/,sha256=[\w-]{43},/g)
+  return digests.some((digest) => start + digest.index < index && index < start + digest.index + RECORD_DIGEST_LENGTH)
 }
 
 export function nameOfFormat(format: TokenFormat): string {

@@ -246,3 +246,13 @@ test('in place, a link inside an included directory stays a link, also beside on
   const inDataset = await scan(join(dir, 'wandb'), false, false, job.data?.[0]?.except)
   t.deepEqual(inDataset.map(({ path }) => path).sort(), ['run-1/core.log', 'run-1/model'])
 })
+
+test('a large included directory loses none of its tracked files, and withholds only untracked ones', async (t) => {
+  const tracked = { 'lib/token.py': 'x', 'lib/node_modules/big.js': 'x'.repeat(2 << 20) }
+  const dir = project(t, { '.gitignore': 'lib\n', 'lib/secrets.yaml': 'x', '../outer': 'x', ...tracked })
+  symlinkSync(join(dir, '../outer'), join(dir, 'lib/outer'))
+  execFileSync('git', ['-C', dir, 'add', '-f', ...Object.keys(tracked)])
+  const { job, files } = await sent(dir, 'lib')
+  t.deepEqual([...new Set(files)], ['lib/node_modules/big.js', 'lib/outer', 'lib/token.py'])
+  t.deepEqual(job.data?.[0]?.except, ['node_modules', 'secrets.yaml'])
+})

@@ -2,6 +2,7 @@
 import { existsSync, globSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
+import { trackedPaths } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
@@ -34,6 +35,7 @@ export async function withIncluded<Job extends IncludeFields>(
   if (dir === '') throw new UsageError('--include needs a working directory', 'add --working-dir, or use --data')
   const root = uploadRoot(dir, job)
   const rules = await readRules(root)
+  const tracked = await trackedPaths(root)
   const data = [...(job.data ?? [])]
   const without = new Set([...excluded, ...data.flatMap(({ path }) => path ?? [])])
   const words = [job.include ?? []].flat()
@@ -45,7 +47,7 @@ export async function withIncluded<Job extends IncludeFields>(
     const name = relative(dir, path) || '.'
     checkPlace(name, path, root)
     const budget = { entries: ARCHIVE_LIMITS.maxEntries }
-    const found = await survey(path, rules, { root, without, env, budget }).catch((cause: Error) => {
+    const found = await survey(path, rules, { root, without, env, budget, tracked, countsTracked: true }).catch((cause: Error) => {
       throw new UsageError(`--include ${name}: ${cause.message}`, 'make it readable, or list it in .swarmignore')
     })
     const problem = found.except.get('')

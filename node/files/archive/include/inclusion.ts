@@ -53,7 +53,8 @@ export class Inclusion {
     if (entry.isSymbolicLink() && this.#excepted.has(path)) return false
     const info = lstatSync(pathIn(this.#dir, path), { throwIfNoEntry: false })
     if (info?.isFile() !== true) return true
-    if (!isIgnored && info.size <= MAX_SOURCE_BYTES) return false
+    // What the dataset leaves out is uploaded as it would be without `--include`.
+    if (!isIgnored && (info.size <= MAX_SOURCE_BYTES || this.#isExcepted(path))) return false
     if ((info.mode & 0o100) === 0 || info.size > this.#executableRoomBytes) return true
     this.#executableRoomBytes -= info.size
     return false
@@ -66,6 +67,10 @@ export class Inclusion {
       ...note(this.#secrets, 'may contain secrets; to send one, name it with --include'),
       ...note(this.#generated, '--include skips caches, virtualenvs and results; to send one, use --data')
     ]
+  }
+
+  #isExcepted(path: string): boolean {
+    return path !== '.' && (this.#excepted.has(path) || this.#isExcepted(dirname(path)))
   }
 
   #isLarge(path: string): boolean | undefined {

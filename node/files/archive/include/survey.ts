@@ -17,8 +17,9 @@ export interface SurveyOptions {
   /** Absolute paths that stay out, such as datasets and files with variables. */
   without: ReadonlySet<string>
   env: NodeJS.ProcessEnv
-  /** Paths below the root that are not counted, because git tracks them. */
+  /** The paths below the root that git tracks. They are not ignored, so no guess at secrets withholds them. */
   tracked?: ReadonlySet<string>
+  countsTracked?: boolean
   /** How many more directory entries may be read. Walks count it down. */
   budget: { entries: number }
 }
@@ -67,6 +68,7 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
     targets: new Set()
   }
   const realRoot = realpathSync(root)
+  const isTracked = (path: string): boolean => options.tracked?.has(relative(root, path)) === true
   const problemOf = async (path: string, isFolder: boolean, rules?: IgnoreRules): Promise<string | undefined> => {
     if (without.has(path))
       return 'another flag names it, such as --data, --env-file or --output, or it is an input of the map'
@@ -75,7 +77,8 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
     const hasKeys = isFolder
       ? isCredentialPath(`${path}/`) || (existsSync(join(path, KEY_FILE)) && (await isNodeFolder(path)))
       : await isCredentialFile(path)
-    return hasKeys || (path !== top && isWithheld(path, isFolder)) ? 'it may contain secrets' : undefined
+    const isGuessed = path !== top && (isFolder || !isTracked(path))
+    return hasKeys || (isGuessed && isWithheld(path, isFolder)) ? 'it may contain secrets' : undefined
   }
   const linkProblem = async (real: string, isFolder: boolean, above: string[]): Promise<string | undefined> => {
     if (containsHome(real, env)) return 'it is a symlink to a home directory'
@@ -98,7 +101,7 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
     const real = isLink ? realpathSync(path) : realRoot
     if (![realRoot, ...above].some((dir) => isWithin(real, dir))) found.targets.add(isFolder ? real : dirname(real))
     if (!isFolder) {
-      if (options.tracked?.has(relative(root, path)) === true) return
+      if (options.countsTracked !== true && isTracked(path)) return
       found.files += 1
       found.sizeBytes += info.size
       return
