@@ -162,7 +162,7 @@ export function funnelAdvice(
   if (couldShare === true && fitting < nodes)
     return `the job needs ${nodes} providers, but only ${fitting} would fit even when idle; relax its requirements, or lower --nodes`
   if (couldShare === true && bids < nodes)
-    return 'the job needs a provider with no other CPU job or service; set --memory to share a machine that has the full sandbox'
+    return 'without --memory, a job needs a provider with no other CPU job or service; queue it with --wait 1h, or give all these jobs --memory to share a machine that has the full sandbox'
   if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
   if (alternativeAdvice !== '') return alternativeAdvice
   if (seen === 0 && answered > 0)
