@@ -3,6 +3,7 @@
  * differ.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { LIBRARY_VARIABLES } from './library-variables.ts'
 
 /** The header that carries the variables, encoded as a query string. */
 export const CALLER_HEADER = 'swarm-caller-env'
@@ -21,6 +22,7 @@ const FORWARDED_VARS = [
   'SUDO_HOME',
   'HF_ENDPOINT',
   'TZ',
+  ...LIBRARY_VARIABLES,
   ...PYTHON_ENV_VARS,
   ...PACKAGE_INDEX_VARS
 ]
@@ -48,13 +50,14 @@ export function callerEnv(): NodeJS.ProcessEnv {
 }
 
 /**
- * The node's environment, with the caller's Python variables and TZ in place of its own. The virtualenv that was active
+ * The node's environment, with the caller's Python variables, library variables and TZ in place of its own. The virtualenv that was active
  * when the node started is not the caller's.
  */
 export function withCallerPython(nodeEnv = process.env): NodeJS.ProcessEnv {
-  const nodeVariables = Object.entries(nodeEnv).filter(([name]) => !PYTHON_ENV_VARS.includes(name))
+  const onlyOfCaller = [...PYTHON_ENV_VARS, ...LIBRARY_VARIABLES]
+  const nodeVariables = Object.entries(nodeEnv).filter(([name]) => !onlyOfCaller.includes(name))
   const callerVariables = [...(callerStorage.getStore() ?? [])].filter(([name]) =>
-    [...PYTHON_ENV_VARS, ...PACKAGE_INDEX_VARS, 'TZ'].includes(name)
+    [...onlyOfCaller, ...PACKAGE_INDEX_VARS, 'TZ'].includes(name)
   )
   return Object.fromEntries([...nodeVariables, ...callerVariables])
 }

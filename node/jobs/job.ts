@@ -110,6 +110,12 @@ export interface JobSubmission extends PartOf<'job'> {
   localPaths?: LocalPaths | undefined
   /** The user's time zone, which is the default for the variable TZ. */
   timeZone?: string | undefined
+  /** The user's name, which a job gets with her home directory. */
+  login?: string | undefined
+  /** The shell's values of `LIBRARY_VARIABLES`, which are defaults for the job's. */
+  libraryVariables?: Record<string, string> | undefined
+  /** Set if the job runs at `/work` only because it cannot run in place. */
+  isDisplaced?: boolean | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /**

@@ -22,7 +22,8 @@ const CHECKS = {
   'runs in place': runsInPlace,
   'returns a file that stays open at the local path': returnsOpenFile,
   'runs without the paths, unless it names one': lacksLocalPath,
-  'runs below /data and /work': runsBelowSandboxFolders
+  'runs below /data and /work': runsBelowSandboxFolders,
+  'fails if it names its path in /usr': namesSystemPath
 }
 const WITH_MOUNTS = SANDBOXES.filter((sandbox) => sandbox !== 'process')
 const ALL_ROWS: Row[] = [
@@ -36,6 +37,7 @@ const ALL_ROWS: Row[] = [
   ),
   { workload: 'map', sandbox: 'full', promise: 'returns a file that stays open at the local path' },
   { workload: 'per-node', sandbox: 'full', promise: 'runs in place' },
+  { workload: 'job', sandbox: 'full', promise: 'fails if it names its path in /usr' },
   { workload: 'job', sandbox: 'process', promise: 'runs without the paths, unless it names one' }
 ]
 const titleOf = ({ workload, sandbox, promise }: Row): string => `${workload}, ${sandbox}: ${promise}`
@@ -149,6 +151,17 @@ echo cached > cache/file; echo notes > ~/notes.txt`
     t.deepEqual(results(directory, '**/swarm-home/*'), ['notes\n'])
     t.is(results(directory, '**/{prepared.txt,cache/file}'), undefined)
   }
+}
+
+async function namesSystemPath(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const directory = network.folderOf(name)
+  writeFiles(directory, { 'run.sh': 'ls /usr/src/app/data; true' })
+  const placed = network.flagsOf(row).map((flag) => flag.slice('--'.length).split('='))
+  const fields = { ...Object.fromEntries(placed), name, ray: 'none', timeout: ['bids=50s', 'start=200s'] } as RunFlags
+  const { body } = await describeJob({ fields, command: ['sh', 'run.sh'], env: {}, directory })
+  const localPaths = { project: '/usr/src/app', home: '/root' }
+  await responseJson(network.client().jobs.$post({ json: { ...body, localPaths } }))
+  t.regex((await ended(name)).outcome?.detail ?? '', /run\.sh contains \/usr\/src\/app, .*--no-strict/)
 }
 
 async function ended(name: string): Promise<JobView> {

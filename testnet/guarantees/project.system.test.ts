@@ -149,3 +149,22 @@ test(`${NEEDS} a file on stdout gets what the program printed there, and nothing
   t.is(read('scores.csv'), '1,2\n3,4')
   t.regex(stderr, /^slow$/m)
 })
+
+for (const row of ROWS)
+  test(`${NEEDS} ${row.sandbox}: a job has the shell's seed and threads, and with its home also its login`, async (t) => {
+    t.timeout(TIMEOUT_MS)
+    const { inShell } = makeProject(`shell-${row.sandbox}`, row)
+    const shell = 'LOGNAME=ann PYTHONHASHSEED=7 OPENBLAS_NUM_THREADS=1 MKL_NUM_THREADS=4096'
+    const program = 'echo $PYTHONHASHSEED $OPENBLAS_NUM_THREADS $((MKL_NUM_THREADS <= $(nproc --all))) $USER $(whoami)'
+    const { stdout, stderr } = await inShell(`${shell} swarm run "$@" -- sh -c '${program}'`)
+    t.regex(stdout, row.sandbox === 'process' ? /^7 1 1 job/ : /^7 1 1 ann ann\n$/, stderr)
+    t.regex(stderr, /MKL_NUM_THREADS is \d+, .* 4096/)
+  })
+
+test(`${NEEDS} a repeated job fails without the input that the earlier one had`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { inShell } = makeProject('again')
+  t.like(await inShell('echo a | swarm run "$@" --name=reads -- cat'), { code: 0, stdout: 'a\n' })
+  t.like(await inShell('swarm job again reads < /dev/null'), { code: 125, stdout: '' })
+  t.like(await inShell('echo b | swarm job again reads'), { code: 0, stdout: 'b\n' })
+})

@@ -22,7 +22,7 @@ const tool = (version: string) => ({
   version,
   files: {
     'bin/tool': `#!/bin/sh\necho v${version} $(cat /placeholder/linked-by) $TOOL_HOME`,
-    'bin/.tool-post-link.sh': 'id -un > "$PREFIX/linked-by"',
+    'bin/.tool-post-link.sh': 'test "$(id -u)" != 0 && echo job > "$PREFIX/linked-by"',
     'etc/conda/activate.d/tool.sh': 'export TOOL_HOME=$CONDA_PREFIX/tool'
   }
 })

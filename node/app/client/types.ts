@@ -351,6 +351,12 @@ export interface ProgramJob {
     | undefined
   /** the user's time zone, which is the default for the variable TZ */
   timeZone?: string | undefined
+  /** the user's name, which a job gets with her home directory */
+  login?: string | undefined
+  /** the shell's thread counts and seeds, which are defaults for the job's variables */
+  libraryVariables?: Record<string, string> | undefined
+  /** whether the job runs at /work only because it cannot run in place */
+  isDisplaced?: boolean | undefined
   modulesIn?: Array<string> | undefined
   data?:
     | Array<{
@@ -3838,6 +3844,8 @@ export interface Operations {
             command?: Array<string> | undefined
             typedCommand?: Array<string> | undefined
             without?: Array<string> | undefined
+            /** whether standard input was a file or a pipe */
+            hadInput?: boolean | undefined
           }
         | undefined
       notify?: Array<string> | undefined
@@ -3893,6 +3901,8 @@ export interface Operations {
       command: Array<string>
       typedCommand?: Array<string> | undefined
       without?: Array<string> | undefined
+      /** whether standard input was a file or a pipe */
+      hadInput?: boolean | undefined
       job: string
       variables: Array<string>
       archive: string

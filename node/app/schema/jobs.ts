@@ -5,6 +5,7 @@ import { Declarations } from '../../lease/environment/check/declarations.ts'
 import { CondaSpec, isTooLarge } from '../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
 import { DAY_MS } from '../../core/text/duration.ts'
+import { LOGIN } from '../../machine/privileged/mounts/local-paths.ts'
 import { type EarlierSubmission, SINGLE_JOB_FIELDS, type SingleJobField } from '../../jobs/job.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { MAX_SCRIPT_CHARS, plainName } from '../../jobs/fields/kinds.ts'
@@ -82,7 +83,8 @@ const RecipeSchema = z.object({
   jobFile: AbsolutePath.optional(),
   command: z.array(z.string()).max(1024).optional(),
   typedCommand: z.array(z.string()).max(1024).optional(),
-  without: z.array(AbsolutePath).optional()
+  without: z.array(AbsolutePath).optional(),
+  hadInput: z.boolean().optional().describe('whether standard input was a file or a pipe')
 })
 
 const UploadTo = z.object({ url: BucketUrl })
@@ -180,6 +182,12 @@ const SubmitFields = z.strictObject({
     .optional()
     .describe("the real paths of the upload and of the home directory on the user's machine"),
   timeZone: z.string().max(256).optional().describe("the user's time zone, which is the default for the variable TZ"),
+  login: z.string().regex(LOGIN).optional().describe("the user's name, which a job gets with her home directory"),
+  libraryVariables: z
+    .record(z.string().max(64), z.string().max(256))
+    .optional()
+    .describe("the shell's thread counts and seeds, which are defaults for the job's variables"),
+  isDisplaced: z.boolean().optional().describe('whether the job runs at /work only because it cannot run in place'),
   modulesIn: z
     .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)

@@ -82,6 +82,10 @@ export async function repeatedJob(
   })
   const request = { ...options, fields: changedFields(fields, change), command: earlier.command, env }
   const described = { ...(await describeJob(request)), differences }
+  const { recipe } = described.body
+  // Such a caller has no standard input to send, so a program that reads it fails.
+  if (earlier.hadInput === true && recipe !== undefined)
+    described.body = { ...described.body, stdin: 'unread', recipe: { ...recipe, hadInput: true } }
   if (described.body.reserveOutput !== true) return described
   const siblingOutput = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
   return { ...described, body: { ...described.body, output: siblingOutput } }

@@ -114,7 +114,9 @@ function startsWord(text: string, index: number): boolean {
 function isInDigest(text: string, index: number): boolean {
   const start = Math.max(0, index - RECORD_DIGEST_LENGTH)
   const digests = text.slice(start, index + RECORD_DIGEST_LENGTH).matchAll(/,sha256=[\w-]{43},/g)
-  return digests.some((digest) => start + digest.index < index && index < start + digest.index + RECORD_DIGEST_LENGTH)
+  return [...digests].some(
+    (digest) => start + digest.index < index && index < start + digest.index + RECORD_DIGEST_LENGTH
+  )
 }
 
 export function nameOfFormat(format: TokenFormat): string {

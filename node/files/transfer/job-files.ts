@@ -38,6 +38,8 @@ export interface JobRecipe {
   typedCommand?: string[] | undefined
   /** Absolute paths that were excluded from the upload, such as env files. */
   without?: string[] | undefined
+  /** Whether standard input was a file or a pipe, which a repeated job lacks. */
+  hadInput?: boolean | undefined
 }
 
 /** A job's inputs other than its archive, datasets and image. */

@@ -10,7 +10,7 @@ import { FrameReader, SentFrameType } from './shell-frames.ts'
 
 /**
  * What `swarm run` has on stdin. A `stream` is a pipe or a file. It is `unread` if it is a pipe, and the command does
- * not stay.
+ * not stay, or if a repeated job lacks the input of the earlier one.
  */
 export const INPUT_KINDS = ['stream', 'terminal', 'unread'] as const
 export type InputKind = (typeof INPUT_KINDS)[number]

@@ -8,8 +8,10 @@ interface Job {
 }
 
 /** Fills in the default. A job that cannot run in place, and did not ask for it, runs at `/work`. */
-export function withInPlace<J extends Job>(job: J, setting: boolean): J & { inPlace: boolean } {
-  return { ...job, inPlace: job.inPlace ?? (setting && inPlaceProblem({ ...job, inPlace: true }) === undefined) }
+export function withInPlace<J extends Job>(job: J, setting: boolean): J & { inPlace: boolean; isDisplaced?: true } {
+  if (job.inPlace !== undefined || !setting) return { ...job, inPlace: job.inPlace ?? false }
+  const inPlace = inPlaceProblem({ ...job, inPlace: true }) === undefined
+  return { ...job, inPlace, ...(!inPlace && job.localPaths !== undefined && { isDisplaced: true }) }
 }
 
 /** Why a job cannot run in place, and what to do. */

@@ -3,7 +3,7 @@ import test from 'ava'
 import type { Contacts } from '../../../protocol/contacts.ts'
 import { startDir, withProjectPaths, withProjectUrls } from '../../lease/sandbox/start-dir.ts'
 import { decodeFields, encodeFields, withLocalPaths, withoutOptionalPaths } from '../../lease/work/private-fields.ts'
-import { inPlaceProblem } from './in-place.ts'
+import { inPlaceProblem, withInPlace } from './in-place.ts'
 import { localMountsOf, mayLearnLocalPath } from './local-paths.ts'
 
 const localPaths = { project: '/home/ann/a $& b', home: '/home/ann' }
@@ -53,4 +53,19 @@ test('a path that no provider may give refuses only a job that runs in place', (
   t.regex(inPlaceProblem({ ...job, inPlace: true })?.join() ?? '', /\/usr\/src\/app is in \/usr.*without --in-place/)
   t.regex(inPlaceProblem({ inPlace: true, env: {} })?.join() ?? '', /uploads no directory/)
   t.regex(inPlaceProblem({ inPlace: true, localPaths, env: { HOME: '/tmp' } })?.join() ?? '', /remove HOME/)
+})
+
+test('a job is displaced only if nobody chose /work for it', (t) => {
+  const inSystem = { localPaths: { project: '/usr/src/app', home: '/root' } }
+  for (const job of [inSystem, { localPaths, env: { HOME: '/tmp' } }]) {
+    t.like(withInPlace(withInPlace(job, true), true), { inPlace: false, isDisplaced: true })
+    t.is(withInPlace(job, false).isDisplaced, undefined)
+    t.is(withInPlace({ ...job, inPlace: false }, true).isDisplaced, undefined)
+  }
+  t.is(withInPlace({ localPaths }, true).isDisplaced, undefined)
+})
+
+test('a provider ignores a login that is not a plain name', (t) => {
+  const userOf = (login: string) => withLocalPaths(encodeFields({ localMounts: localPaths, login }))['USER']
+  t.deepEqual(['ann.lee', 'a:x:0', 'ann\n', ''].map(userOf), ['ann.lee', undefined, undefined, undefined])
 })

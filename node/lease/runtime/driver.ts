@@ -257,7 +257,8 @@ function isSafeForRay(name: string): boolean {
 /** Returns the job variables that are safe to start Ray's own processes with, so that every worker inherits them. */
 export function rayInheritableVariables(env: Record<string, string>): Record<string, string> {
   // What `ray job submit` starts has no job config, and in place its files are results only in the user's home.
-  const isSafe = (name: string): boolean => (name === 'HOME' ? PROJECT_VARIABLE in env : isSafeForRay(name))
+  const isSafe = (name: string): boolean =>
+    /^(HOME|USER|LOGNAME)$/.test(name) ? PROJECT_VARIABLE in env : isSafeForRay(name)
   return Object.fromEntries(Object.entries(env).filter(([name]) => isSafe(name)))
 }
 

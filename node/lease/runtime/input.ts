@@ -10,7 +10,7 @@ const RETRY_MS = 1000
 const TERMINAL_PROMPT = 'the program reads your terminal; end the input with Ctrl+D'
 const TERMINAL_CLOSED = 'the terminal is no longer attached'
 const UNREAD =
-  'it read standard input, and --detach sends no pipe; redirect a file instead, or `< /dev/null` if it needs no input'
+  'it read standard input, and --detach sends no pipe, nor is an earlier job’s input repeated; redirect a file, or use `swarm run … < /dev/null` if it needs no input'
 const CUT =
   'its standard input was cut, because `swarm run` had ended, or the job restarted after more than 1 GiB; redirect a file and use --detach, or pass it with --data'
 

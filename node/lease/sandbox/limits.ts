@@ -53,6 +53,12 @@ export function slotLimits(unit: Limits, slot: UnitOffer): Limits {
   return { ...unit, slot: { cpus: slot.cpus, threads: Math.max(slot.cpus, unit.cpus / (1 + neighboursOf([slot]))) } }
 }
 
+export function limitsOfUnits({ units, slot }: { units: readonly UnitOffer[]; slot?: UnitOffer | undefined }): Limits {
+  const total = (field: 'memoryMib' | 'cpus'): number => units.reduce((sum, unit) => sum + unit[field], 0)
+  const limits = leaseLimits(total('memoryMib'), total('cpus'))
+  return slot === undefined ? limits : slotLimits(limits, slot)
+}
+
 /** The size of Ray's object store. It leaves a little of /dev/shm to other programs. */
 export function objectStoreBytes(limits: Limits): number {
   return Math.max(SMALLEST_OBJECT_STORE_BYTES, Math.floor(limits.shmMib * MIB * STORE_SHARE))

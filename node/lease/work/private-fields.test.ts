@@ -30,6 +30,9 @@ test('fields keep the format in which queued jobs store them', (t) => {
       placed: [],
       stdin: undefined,
       zoneRule: undefined,
+      login: undefined,
+      displacedFrom: undefined,
+      libraryVariables: {},
       subdir: '',
       shared: []
     }

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { INPUT_KINDS, type InputKind } from '../../files/transfer/job-input.ts'
-import { type LocalMounts, localMountsProblem } from '../../machine/privileged/mounts/local-paths.ts'
+import { type LocalMounts, localMountsProblem, LOGIN } from '../../machine/privileged/mounts/local-paths.ts'
 import { tryParseJson } from '../../core/text/json.ts'
 import { EnvironmentAliases } from '../environment/aliases.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
@@ -37,6 +37,10 @@ export interface PrivateFields {
   subdir: string
   /** The user's paths, which the job gets too. Undefined if absent or invalid. */
   localMounts: LocalMounts | undefined
+  /** The user's name, for a job that has her home directory. Undefined if absent or invalid. */
+  login: string | undefined
+  /** The project's path, if the job was to run in place and cannot. */
+  displacedFrom: string | undefined
   /** Set if the job must not start without a path that it names, because nobody has confirmed its plan. */
   needsNamedPaths: boolean
   /** Undefined if absent or invalid. */
@@ -52,6 +56,8 @@ export interface PrivateFields {
   stdin: InputKind | undefined
   /** See `zoneRuleOf`. */
   zoneRule: string | undefined
+  /** See `withLibraryVariables`. */
+  libraryVariables: Variables
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -70,6 +76,8 @@ export const Reserved = {
   declared: 'SWARM_DECLARED',
   stdin: 'SWARM_STDIN',
   zoneRule: 'SWARM_ZONE_RULE',
+  displacedFrom: 'SWARM_DISPLACED_FROM',
+  libraryVariables: 'SWARM_LIBRARY_VARIABLES',
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
@@ -82,6 +90,8 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.declared,
   Reserved.stdin,
   Reserved.zoneRule,
+  Reserved.displacedFrom,
+  Reserved.libraryVariables,
   Reserved.localMounts
 ]
 
@@ -96,7 +106,18 @@ const SharedDirs = z
   .max(MAX_SHARED_DIRS)
 
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
-  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr } = fields
+  const {
+    setup,
+    volumes = [],
+    shared = [],
+    conda,
+    project,
+    declared,
+    marksStderr,
+    login,
+    libraryVariables = {}
+  } = fields
+  const required: Variables = fields.needsNamedPaths === true ? { required: '' } : {}
   return {
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
@@ -105,7 +126,19 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(fields.zoneRule && { [Reserved.zoneRule]: fields.zoneRule }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(fields.localMounts && {
-      [Reserved.localMounts]: encodeLocalMounts(fields.localMounts, fields.needsNamedPaths)
+      [Reserved.localMounts]: String(
+        new URLSearchParams({
+          project: fields.localMounts.project,
+          ...omitUndefined({ home: fields.localMounts.home, login }),
+          ...required
+        })
+      )
+    }),
+    ...(fields.displacedFrom && {
+      [Reserved.displacedFrom]: String(new URLSearchParams({ project: fields.displacedFrom, ...required }))
+    }),
+    ...(Object.keys(libraryVariables).length > 0 && {
+      [Reserved.libraryVariables]: String(new URLSearchParams(libraryVariables))
     }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
@@ -120,6 +153,8 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
 /** JSON is parsed on access, so invalid `volumes` throw only in the step that reads them. */
 export function decodeFields(env: Variables): Readonly<PrivateFields> {
   const { [Reserved.setup]: script = '', [Reserved.setupInputs]: inputs = '', [Reserved.project]: version } = env
+  const paths = new URLSearchParams(env[Reserved.localMounts])
+  const displaced = new URLSearchParams(env[Reserved.displacedFrom])
   return {
     setup: { script, inputs: inputs.split('\n').filter((path) => path !== '') },
     pathVariables: env[Reserved.pathVariables]?.split(',') ?? [],
@@ -136,7 +171,10 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     get localMounts() {
       return decodeLocalMounts(env[Reserved.localMounts] ?? '')
     },
-    needsNamedPaths: new URLSearchParams(env[Reserved.localMounts]).has('required'),
+    login: LOGIN.exec(paths.get('login') ?? '')?.[0],
+    displacedFrom: displaced.get('project') || undefined,
+    needsNamedPaths: paths.has('required') || displaced.has('required'),
+    libraryVariables: Object.fromEntries(new URLSearchParams(env[Reserved.libraryVariables])),
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
     },
@@ -154,10 +192,6 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
   }
 }
 
-function encodeLocalMounts({ project, home }: LocalMounts, isRequired = false): string {
-  return String(new URLSearchParams({ project, ...omitUndefined({ home }), ...(isRequired && { required: '' }) }))
-}
-
 function decodeLocalMounts(text: string): LocalMounts | undefined {
   const { project = '', home } = Object.fromEntries(new URLSearchParams(text))
   const mounts = { project, ...omitUndefined({ home }) }
@@ -171,14 +205,15 @@ export function withoutOptionalPaths(env: Variables): Variables {
 
 /** Gives a job that runs in place its directories, and turns the paths that the requester translated back. */
 export function withLocalPaths(env: Variables, canMount = true): Variables {
-  const { localMounts, pathVariables } = decodeFields(env)
+  const { localMounts, login, pathVariables } = decodeFields(env)
   if (localMounts?.home === undefined || !canMount) return withoutVariables(env, [PROJECT_VARIABLE])
   const { project, home } = localMounts
   const translated = [...pathVariables, 'PYTHONPATH']
   const entries = Object.entries(env).map(
     ([name, value]) => [name, translated.includes(name) ? value.replaceAll(WORK_PATHS, () => project) : value] as const
   )
-  return { ...Object.fromEntries(entries), HOME: home, [PROJECT_VARIABLE]: project }
+  const user = omitUndefined({ USER: login, LOGNAME: login })
+  return { ...user, ...Object.fromEntries(entries), HOME: home, [PROJECT_VARIABLE]: project }
 }
 
 /** @param root the prefix of paths in a sandbox without a mount namespace */

@@ -7,7 +7,7 @@ import type { EgressLink, EgressUsage } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { type Ability, levelHas, type LevelName, type LEVELS } from './isolation.ts'
 import type { FileGate, GateEvents } from './mounts/gate.ts'
-import type { LocalMounts } from './mounts/local-paths.ts'
+import type { LocalMountsAndLogin } from './mounts/local-paths.ts'
 import type { JobName } from './names.ts'
 import type {
   ImageSpec,
@@ -104,7 +104,7 @@ interface Mounts {
    * `attachWork` and `attachImage`. Later mounts below either path of the project appear below both. Nothing is hidden,
    * except an image's files if there is a `home`. Rejects like `attachVolume`.
    */
-  attachLocalPaths(name: JobName, mounts: LocalMounts): Promise<void>
+  attachLocalPaths(name: JobName, mounts: LocalMountsAndLogin): Promise<void>
   /** Speeds up reads from shared directories, if the host allows it. Call it once they are served, which resets the value. */
   raiseReadahead(name: JobName): Promise<void>
 }

@@ -21,7 +21,7 @@ import { InputPipe } from './sandbox/input-pipe.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
-import { type LocalMounts, localMountsProblem } from './mounts/local-paths.ts'
+import { type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobActivity, readActivity } from './host/activity.ts'
@@ -35,7 +35,7 @@ import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
-import { changeHome } from './system-files.ts'
+import { changeUser } from './system-files.ts'
 import { isAlive } from './host/process-table.ts'
 import { isWithin } from './host/within.ts'
 import { until } from './host/wait.ts'
@@ -292,10 +292,11 @@ export class Job {
     await this.#host.attacher.call('attach_shared', init, this.names.folder, FUSE_SOCKET, path, this.record.uid)
   }
 
-  async attachLocalPaths(mounts: LocalMounts): Promise<void> {
+  async attachLocalPaths(mounts: LocalMountsAndLogin): Promise<void> {
     const problem = localMountsProblem(mounts)
     if (problem !== undefined) throw new PrivilegedError('bad-argument', problem)
-    const { project, home = '' } = mounts
+    const { project, home = '', login } = mounts
+    if (login !== undefined && !LOGIN.test(login)) throw new PrivilegedError('bad-argument', 'the login is not valid')
     this.#requireSandbox()
     if (!this.#attached.has('/work'))
       throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its local paths`)
@@ -303,7 +304,7 @@ export class Job {
     await this.#attachOnce(JOB_HOME, async ({ init }) => {
       const args = [root, project, home, this.#hostPaths(), this.record.uid]
       await this.#host.attacher.call('attach_local_paths', init, ...args)
-      if (home !== '') changeHome(this.names, this.record.uid, home)
+      if (home !== '') changeUser(this.names, this.record.uid, home, login)
     })
   }
 

@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import type { PrivilegedAt } from './abilities.ts'
 import type { HostNames } from './hosts.ts'
 import type { GateEvents } from './mounts/gate.ts'
-import type { LocalMounts } from './mounts/local-paths.ts'
+import type { LocalMountsAndLogin } from './mounts/local-paths.ts'
 import type * as Spec from './verbs.ts'
 import * as is from './arguments/schema.ts'
 
@@ -132,7 +132,10 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   attachWork: [name],
   attachImage: [name, image],
   attachShared: [name, innerPath],
-  attachLocalPaths: [name, is.object<LocalMounts>({ project: innerPath, home: is.optional(innerPath) })],
+  attachLocalPaths: [
+    name,
+    is.object<LocalMountsAndLogin>({ project: innerPath, home: is.optional(innerPath), login: is.optional(safeString) })
+  ],
   raiseReadahead: [name],
   attachVolume: [name, hostPath, innerPath],
   attachPackages: [name, is.object<Spec.PackagesSpec>({ store: hostPath, layer })],

@@ -91,17 +91,20 @@ export function etcFiles(hostname: string, uid: number, nameServer?: string): Re
   }
 }
 
-/** Changes the home directory in a running sandbox's `/etc/passwd`, which Java and ssh read instead of `$HOME`. */
-export function changeHome(names: Names, uid: number, home: string): void {
+/** Changes the user in a running sandbox's `/etc/passwd`, which Java, ssh and `whoami` read instead of variables. */
+export function changeUser(names: Names, uid: number, home: string, login?: string): void {
   const file = join(names.folder, 'etc', 'passwd')
-  const text = passwdText(uid, home)
+  const text = passwdText(uid, home, login)
   // The sandbox has a mount of this very file, and Ray may be reading it, so it is neither replaced nor emptied.
   writeFileSync(file, text, { flag: 'r+' })
   truncateSync(file, Buffer.byteLength(text))
 }
 
-function passwdText(uid: number, home: string): string {
-  return `root:x:0:0:root:/:/usr/sbin/nologin\njob:x:${uid}:${uid}:job:${home}:/bin/sh\nnobody:x:65534:65534:nobody:/:/usr/sbin/nologin\n`
+/** A lookup takes the first line that matches, so the login comes first. `swarm ssh` still logs in as `job`. */
+function passwdText(uid: number, home: string, login?: string): string {
+  const lineOf = (name: string): string => `${name}:x:${uid}:${uid}:${name}:${home}:/bin/sh\n`
+  const first = login === undefined ? '' : lineOf(login)
+  return `${first}root:x:0:0:root:/:/usr/sbin/nologin\n${lineOf('job')}nobody:x:65534:65534:nobody:/:/usr/sbin/nologin\n`
 }
 
 /**

@@ -39,7 +39,13 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
  * comparing jobs. Work is not repeated because a laptop has traveled.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
-  const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined, timeZone: undefined }
+  const compared = {
+    ...job,
+    needs: { ...job.needs, packed: undefined },
+    localPaths: undefined,
+    timeZone: undefined,
+    login: undefined
+  }
   if (job.repository === undefined) return compared
   // The name of the git state changes with the times of the files.
   return {

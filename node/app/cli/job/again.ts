@@ -21,6 +21,7 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     {
       ...options,
       passesInput: true,
+      hadInput: program.length === 0 && earlierSubmission.hadInput,
       inherited: Object.fromEntries(Object.entries(fields).filter(([name]) => !Object.hasOwn(invocation.flags, name))),
       async onSubmitted(newJob, manager) {
         const submitted = await responseJson(manager.jobs[':job'].submission.$get({ param: { job: newJob } }))

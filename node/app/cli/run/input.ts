@@ -21,9 +21,15 @@ export interface Input {
 
 /**
  * Reads nothing, since stdin may belong to a loop around the command. Undefined if the program gets /dev/null.
+ * @param isExpected whether a program that reads stdin fails unless that is a file or a pipe
  * @throws UsageError
  */
-export function findInput(isDetached: boolean): Input | undefined {
+export function findInput(isDetached: boolean, isExpected = false): Input | undefined {
+  const input = inputOfCommand(isDetached)
+  return isExpected && (input === undefined || input.kind === 'terminal') ? { kind: 'unread' } : input
+}
+
+function inputOfCommand(isDetached: boolean): Input | undefined {
   // As under `nohup`, a command that does not stay in the foreground leaves the terminal alone.
   if (isatty(0)) return isDetached || isInBackground() ? undefined : { kind: 'terminal' }
   const stats = fstatSync(0)

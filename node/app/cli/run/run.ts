@@ -74,6 +74,8 @@ export interface SubmitOptions extends JobOptions {
   hasOwnProgram?: boolean
   /** Whether the program gets this command's standard input. */
   passesInput?: boolean
+  /** Whether the job repeats one whose standard input was a file or a pipe. */
+  hadInput?: boolean | undefined
   /** Adds the command's own fields, once the user's are final. */
   completeFields?: (fields: RunFlags) => RunFlags
   /** The fields that a re-run takes from the earlier job. */
@@ -135,7 +137,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept(isOneProgram)
   const programErr = isPiped ? output.err : options.stderr
   const marks = programErr === undefined || flags.detach === true ? {} : { marksStderr: true }
-  const input = options.passesInput === true && flags.dryRun !== true ? findInput(flags.detach === true) : undefined
+  const input =
+    options.passesInput === true && flags.dryRun !== true
+      ? findInput(flags.detach === true, options.hadInput)
+      : undefined
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
   for (const warning of draft.warnings) warn((options.terminal ?? output).err, warning)
@@ -153,7 +158,12 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { terminal, inherited } = options
   const { body: describedJob, project, notes } = await settle({ client, node, terminal, inherited, ...audience })
   const dir = workingDirOf(describedJob)
-  const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
+  const hadInput = input !== undefined && input.kind !== 'terminal'
+  const recipe = {
+    ...describedJob.recipe,
+    flags: { ...audience, ...describedJob.recipe?.flags },
+    ...(hadInput && { hadInput })
+  }
   let submission: Submission = withInPlace(
     { ...audience, ...describedJob, ...marks, ...(input && { stdin: input.kind }), recipe },
     node.config.inPlace
@@ -187,7 +197,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
-  using feed = input && flags.detach !== true ? streamInput(handover.socket, job, input.kind) : undefined
+  using feed =
+    input && input.kind !== 'unread' && flags.detach !== true
+      ? streamInput(handover.socket, job, input.kind)
+      : undefined
   if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))
     warn((terminal ?? output).err, `job ${job} has only a part of its standard input, and fails if it reads more`)
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })

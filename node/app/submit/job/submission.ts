@@ -27,7 +27,8 @@ import { syncProblem } from '../../../jobs/fields/sync.ts'
 import { inPlaceProblem } from '../../../jobs/fields/in-place.ts'
 import { rangeProblem } from '../../../jobs/fields/range.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
-import { localPathsOf } from '../local-paths.ts'
+import { libraryVariablesOf } from '../../../core/library-variables.ts'
+import { localPathsOf, loginOf } from '../local-paths.ts'
 import { timeZoneOf } from '../time-zone.ts'
 import { readRepository, withRelativeScripts } from '../repository.ts'
 import { totalProblem } from '../../../jobs/fields/total.ts'
@@ -155,8 +156,10 @@ export function readSubmission(
     confirm: needsConfirmation,
     ...(repository && { repository }),
     ...(localPaths && { localPaths }),
-    // An image has its own time zone, as with `docker run`, and often no other.
+    // An image has its own time zone, user and variables, as with `docker run`.
     ...(image === undefined && { timeZone: timeZoneOf(env) }),
+    ...(image === undefined &&
+      (localPaths !== undefined || dir === '') && { ...loginOf(env), ...libraryVariablesOf(env) }),
     ...(split && { split }),
     ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

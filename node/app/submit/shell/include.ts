@@ -47,9 +47,11 @@ export async function withIncluded<Job extends IncludeFields>(
     const name = relative(dir, path) || '.'
     checkPlace(name, path, root)
     const budget = { entries: ARCHIVE_LIMITS.maxEntries }
-    const found = await survey(path, rules, { root, without, env, budget, tracked, countsTracked: true }).catch((cause: Error) => {
-      throw new UsageError(`--include ${name}: ${cause.message}`, 'make it readable, or list it in .swarmignore')
-    })
+    const found = await survey(path, rules, { root, without, env, budget, tracked, countsTracked: true }).catch(
+      (cause: Error) => {
+        throw new UsageError(`--include ${name}: ${cause.message}`, 'make it readable, or list it in .swarmignore')
+      }
+    )
     const problem = found.except.get('')
     if (problem !== undefined && !named.has(path)) continue
     if (problem !== undefined)

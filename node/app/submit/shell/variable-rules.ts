@@ -1,4 +1,5 @@
 /** Which of the shell's variables are never offered to a job, and which package a variable configures. */
+import { LIBRARY_VARIABLES } from '../../../core/library-variables.ts'
 import { hasToken } from '../../../core/text/token-formats.ts'
 
 /** The first words of the variables of shells, desktops, editors, package managers, CI, clusters and drivers. */
@@ -53,7 +54,9 @@ const PACKAGES_BY_PREFIX = new Map([
 
 /** Whether a variable's name allows offering it. */
 export function isPortableName(name: string): boolean {
-  return /^[A-Za-z]\w*$/.test(name) && !MACHINE.test(name) && !SECRET_NAME.test(name)
+  return (
+    /^[A-Za-z]\w*$/.test(name) && !MACHINE.test(name) && !SECRET_NAME.test(name) && !LIBRARY_VARIABLES.includes(name)
+  )
 }
 
 export function isOfCiService(name: string, env: NodeJS.ProcessEnv): boolean {
@@ -67,7 +70,7 @@ export function sensitiveKindOf(value: string): 'url' | 'secret' | undefined {
 
 /** @param packages lowercase names of packages and modules, with underscores */
 export function belongsToPackage(name: string, packages: ReadonlySet<string>): boolean {
-  if (/^PYTHON(PATH|HASHSEED|OPTIMIZE|WARNINGS)$/.test(name)) return true
+  if (/^PYTHON(PATH|OPTIMIZE|WARNINGS)$/.test(name)) return true
   const words = name.toLowerCase().split('_')
   const prefixes = words.map((_, count) => words.slice(0, count).join('_')).slice(1)
   return [...prefixes, ...(PACKAGES_BY_PREFIX.get(words[0] ?? '') ?? [])].some((each) => packages.has(each))

@@ -310,6 +310,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
     setup,
     setupInputs = []
   } = submission
+  const projectPath = submission.localPaths?.project
   const subdir = submission.repository?.subdir ?? ''
   const modules = [
     pythonPathOf(submission),
@@ -332,7 +333,13 @@ function envOf(submission: JobSubmission): Record<string, string> {
       shared: sharedDirs(submission.shared),
       subdir,
       localMounts: localMountsOf(submission),
-      needsNamedPaths: submission.inPlace === true && submission.strict !== false && submission.confirm !== true,
+      login: submission.inPlace === true ? submission.login : undefined,
+      displacedFrom: submission.isDisplaced === true && projectPath !== SandboxPaths.work ? projectPath : undefined,
+      libraryVariables: submission.libraryVariables,
+      needsNamedPaths:
+        (submission.inPlace === true || submission.isDisplaced === true) &&
+        submission.strict !== false &&
+        submission.confirm !== true,
       marksStderr,
       stdin: submission.stdin,
       zoneRule: image === undefined ? zoneRuleOf(env['TZ'] ?? submission.timeZone) : undefined,

@@ -16,7 +16,9 @@ import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/logs/live-log.ts'
 import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
 import type { InputKind } from '../../../files/transfer/job-input.ts'
-import { DIFFERENCE_NOTE, INPUT_NOTE } from '../../../files/transfer/log-notes.ts'
+import { limitsOfUnits } from '../../sandbox/limits.ts'
+import { withLibraryVariables } from '../../../core/library-variables.ts'
+import { DIFFERENCE_NOTE, INPUT_NOTE, NOTE } from '../../../files/transfer/log-notes.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
 import { isMapWorker } from '../../image/map-worker.ts'
@@ -150,7 +152,7 @@ export class LeaseProgram {
   async fetchEnv(): Promise<Record<string, string>> {
     const { root, canMountPaths } = this.#options
     const all = await this.#fetchAll()
-    const env = withZoneRule(all, decodeFields(all).zoneRule)
+    const env = withZoneRule(this.#withLibraryVariables(all).env, decodeFields(all).zoneRule)
     return withoutVariables(withRootedPaths(withLocalPaths(env, canMountPaths), root), NODE_ONLY)
   }
 
@@ -166,8 +168,16 @@ export class LeaseProgram {
     return decodeFields(await this.#fetchAll()).setup
   }
 
+  #withLibraryVariables(all: Record<string, string>): ReturnType<typeof withLibraryVariables> {
+    const { cpus, slot } = limitsOfUnits(this.#options.effect)
+    return withLibraryVariables(all, decodeFields(all).libraryVariables, slot?.threads ?? cpus)
+  }
+
   #fetchAll(): Promise<Record<string, string>> {
-    this.#env ??= this.#fetchEnvWithRetry()
+    this.#env ??= this.#fetchEnvWithRetry().then((all) => {
+      for (const note of this.#withLibraryVariables(all).notes) this.#options.files.notes.push(NOTE + note)
+      return all
+    })
     this.#env.catch(() => {})
     return this.#env
   }

@@ -9,7 +9,7 @@ import type { RayNode } from '../../runtime/lease.ts'
 import { START_TIMEOUT_MS } from '../../runtime/ray-watcher.ts'
 import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
 import { RayPort } from '../../runtime/ray/ports.ts'
-import { leaseLimits, slotLimits } from '../../sandbox/limits.ts'
+import { limitsOfUnits } from '../../sandbox/limits.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseNetwork } from './network.ts'
@@ -68,13 +68,12 @@ export class LeaseRay {
   /** Creates the sandbox with the limits of the leased units. A lease with a `slot` shares its unit with other jobs. */
   async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
     const { ray, name, devices, effect, info } = this.#options
-    const total = (field: 'memoryMib' | 'cpus'): number => effect.units.reduce((sum, unit) => sum + unit[field], 0)
-    const limits = leaseLimits(total('memoryMib'), total('cpus'))
+    const limits = limitsOfUnits(effect)
     const { slot } = effect
     await ray.prepare({
       ...folders,
       name,
-      limits: slot === undefined ? limits : slotLimits(limits, slot),
+      limits,
       gpus: effect.units.flatMap(({ unit }) => devices.get(unit) ?? []),
       gpuCount: effect.units.filter(isGpu).length,
       withoutRay: effect.withoutRay === true,

@@ -11,6 +11,14 @@ export interface LocalMounts {
   home?: string | undefined
 }
 
+/** With a home directory, the job's user can get the name of its owner. */
+export interface LocalMountsAndLogin extends LocalMounts {
+  login?: string | undefined
+}
+
+/** A name that is safe in `/etc/passwd`. */
+export const LOGIN = /^\w[\w.@-]{0,63}$/
+
 /** The system's and Swarm's directories. Neither they nor anything in them may be covered. */
 const RESERVED_TREES = [
   ...'/bin /dev /etc /lib /lib32 /lib64 /libx32 /proc /sbin /sys /usr'.split(' '),

@@ -187,7 +187,10 @@ def _send(
     # With these, the node finds this user's global ignore rules of git, model hub, package indexes and time zone.
     names = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "SUDO_UID", "HF_ENDPOINT", "TZ")
     of_indexes = r"(PIP|UV)_((EXTRA_)?INDEX_URL|FIND_LINKS|CONFIG_FILE)|UV_(DEFAULT_)?INDEX"
-    variables = {key: value for key, value in os.environ.items() if key in names or re.fullmatch(of_indexes, key)}
+    # A job gets these thread counts and seeds.
+    of_libraries = r"(OMP|OPENBLAS|MKL|BLIS|NUMEXPR|NUMBA|RAYON)_NUM_THREADS|POLARS_MAX_THREADS|PYTHONHASHSEED"
+    pattern = f"{of_indexes}|{of_libraries}|MKL_CBWR|CUBLAS_WORKSPACE_CONFIG|NVIDIA_TF32_OVERRIDE"
+    variables = {key: value for key, value in os.environ.items() if key in names or re.fullmatch(pattern, key)}
     # The local environment is that of this Python, whether or not a shell has activated it.
     variables["VIRTUAL_ENV"] = sys.prefix
     headers["swarm-caller-env"] = urlencode({key: os.fsencode(value) for key, value in variables.items()})

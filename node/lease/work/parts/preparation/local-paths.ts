@@ -4,6 +4,7 @@
  */
 import { chmod, mkdir } from 'node:fs/promises'
 import { join, relative } from 'node:path'
+import { omitUndefined } from '../../../../core/given.ts'
 import { shownName } from '../../../../files/archive/byte-names.ts'
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { hasAbility } from '../../../../machine/privileged/abilities.ts'
@@ -49,11 +50,18 @@ export class LeaseLocalPaths {
 
   /** Call it once `/work` and the image are mounted. Only a job that runs in place fails if a mount does. */
   async mount(): Promise<void> {
+    await this.#mount()
+    const { localMounts, displacedFrom } = await this.#options.program.fields()
+    if (this.mounted !== undefined) return
+    if (localMounts?.home !== undefined) await this.#checkNamedPaths([localMounts.project, localMounts.home])
+    else if (displacedFrom !== undefined) await this.#checkNamedPaths([displacedFrom])
+  }
+
+  async #mount(): Promise<void> {
     const { program, image, files, signal, emit } = this.#options
     const { localMounts } = await program.fields()
     this.isInPlace = localMounts?.home !== undefined
-    if (localMounts === undefined) return
-    if (!this.#options.canMountPaths) return await this.#checkNamedPaths(localMounts)
+    if (localMounts === undefined || !this.#options.canMountPaths) return
     try {
       await this.#attach(localMounts)
       this.mounted = localMounts
@@ -72,16 +80,14 @@ export class LeaseLocalPaths {
   }
 
   /** A job that names a missing path may find no files there, and still succeed. */
-  async #checkNamedPaths({ project, home }: LocalMounts): Promise<void> {
-    if (home === undefined) return
+  async #checkNamedPaths(paths: readonly string[]): Promise<void> {
     const { program, files, info, signal } = this.#options
     const { setup, needsNamedPaths } = await program.fields()
-    const paths = [project, home]
     const where = namesPath([...(info()?.command ?? []), setup.script], paths)
       ? 'the command'
       : await fileNamingPath(files.workDir, paths, signal)
     if (where === undefined) return
-    const problem = `${shownName(where)} contains ${project} or ${home}, which this provider cannot mount`
+    const problem = `${shownName(where)} contains ${paths.map(shownName).join(' or ')}, which this provider cannot mount`
     if (!needsNamedPaths) return void files.notes.push(`${NOTE}${problem}`)
     const advice = 'use relative paths, list the file in .swarmignore, or accept that with --no-strict'
     throw new LayerError(LayerErrorCode.failed, `${problem}: ${advice}`, { reasonCode: ReasonCode.mount })
@@ -109,8 +115,9 @@ export class LeaseLocalPaths {
       const volume = (await program.volumes()).find(({ path }) => pathsOverlap(mountPath(path, jobHome), project))
       if (volume !== undefined) throw new Error(`volume ${volume.name} overlaps it`)
     }
+    const { login } = await program.fields()
     for (const path of [project, home ?? '']) await this.#makeRoomInData(path)
-    await privileged.attachLocalPaths(name, mounts)
+    await privileged.attachLocalPaths(name, { ...mounts, ...omitUndefined({ login }) })
     for (const path of home === undefined ? [] : [home, project])
       if (image.hasFilesIn(path))
         files.notes.push(`${NOTE}your own ${path} hides the image's files there; --no-in-place shows them`)

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { hasToken } from './token-formats.ts'
+import { hasToken } from '../../core/text/token-formats.ts'
 
 const RANDOM = '5PVegQcFSS60CjS80C7h'
 
