@@ -11,6 +11,7 @@ import functools
 import json
 import os
 import signal
+import stat
 import sys
 from collections.abc import Iterator
 from typing import Any
@@ -94,15 +95,35 @@ def touched() -> list[str]:
     return [*written, *changes.deleted(WORK, SENT)]
 
 
+def set_times(entries: list[tuple[str, str, float]]) -> None:
+    for path, version, mtime_ms in entries:
+        if not is_in_volume(path):
+            tree.set_time(path, version, mtime_ms)
+
+
+def changed() -> list[tuple[str, int | None, float]]:
+    """The path, size and time of each changed file and link, and of each new directory, which has no size."""
+    found: list[tuple[str, int | None, float]] = []
+
+    def add_folder(path: str, info: os.stat_result) -> None:
+        if stat.S_ISDIR(info.st_mode) and not changes.is_generated(path):
+            found.append((path, None, info.st_mtime * 1000))
+
+    for path, info in changes.changed(WORK, SENT, LAYER, onskip=add_folder):
+        found.append((path, info.st_size, info.st_mtime * 1000))
+    return found
+
+
 OPERATIONS: dict[str, Any] = {
     "put": put,
+    "times": set_times,
     "status": status,
     "read": read,
     "touched": touched,
     "tell": activity.broadcast,
     "uploaded": lambda: list(tree.listing(SENT)),
     "versions": lambda paths: [tree.version_of(path) for path in paths],
-    "changed": lambda: [(path, info.st_size) for path, info in changes.changed(WORK, SENT, LAYER)],
+    "changed": changed,
     "missing": lambda paths: [path for path in paths if not os.path.lexists(path)],
 }
 

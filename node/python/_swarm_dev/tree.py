@@ -14,6 +14,7 @@ import json
 import os
 import shutil
 import stat
+import time
 from collections.abc import Iterable, Iterator
 
 from _swarm_dev import state
@@ -127,6 +128,15 @@ class Edit:
             for cached in glob.glob(glob.escape(os.path.join(folder, "__pycache__", name[:-3])) + ".*.pyc"):
                 with contextlib.suppress(FileNotFoundError):
                     os.remove(cached)
+
+
+def set_time(path: str, version: str, mtime_ms: float) -> None:
+    """Gives an entry the requester's time, unless it was changed here."""
+    with contextlib.suppress(OSError):
+        if abs(os.lstat(path).st_mtime * 1000 - mtime_ms) >= 1 and version_of(path) == version:
+            os.utime(path, (time.time(), mtime_ms / 1000), follow_symlinks=False)
+            if version != "d":
+                _record(path)
 
 
 def _record(path: str) -> None:

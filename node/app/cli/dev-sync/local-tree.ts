@@ -43,7 +43,9 @@ export class LocalTree {
    * Keyed by relative path. `stamp` is a fingerprint of the file's metadata, used to skip rehashing. An empty stamp
    * forces a rehash.
    */
-  readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
+  readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number; mtimeNs: bigint }>()
+  /** The paths whose modification times the session has yet to get. */
+  readonly retimed = new Set<string>()
   /** The paths that the last scan excluded, with reasons. */
   leftOut: string[] = []
   /** Warnings from the last refresh: git ignore rules that were not applied. */
@@ -189,7 +191,9 @@ export class LocalTree {
     })
     const version = target === undefined ? ownVersion : `l${target}`
     const sizeBytes = info.isFile() ? Number(info.size) : 0
-    this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes })
+    const { mtimeNs } = info
+    if ((this.entries.get(path)?.mtimeNs ?? mtimeNs) !== mtimeNs) this.retimed.add(path)
+    this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes, mtimeNs })
   }
 
   async #rulesIn(folder: string): Promise<IgnoreRules> {

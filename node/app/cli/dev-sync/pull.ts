@@ -26,6 +26,7 @@ export interface PullRequest {
 }
 
 export interface PullResult {
+  /** An empty directory ends in `/`. */
   files: string[]
   /** Deleted in the session. The local files stay. */
   deleted: string[]
@@ -38,6 +39,7 @@ interface Change {
   path: string
   version: string
   sizeBytes: number
+  mtimeMs: number | undefined
 }
 
 type ChangeWrite = Write & { change: Change }
@@ -54,10 +56,15 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
   const changed = (await remote.request('changed')).filter(([path]) => isWanted(path) && !isTemporary(path))
   for (const prefix of remoteOnly)
     if (!notFound.includes(prefix) && !changed.some(([path]) => hasPrefix(path, prefix)))
-      failed.push({ path: prefix, reason: 'it is empty, a build product, a cache or in a volume; use swarm job cp' })
+      failed.push({ path: prefix, reason: 'it is a build product, a cache or in a volume; use swarm job cp' })
+  const times = new Map(changed.map(([path, , mtimeMs]) => [path, mtimeMs]))
+  const parents = new Set(changed.map(([path]) => dirname(path)))
   for (const [path, sizeBytes] of changed) {
     const reason = pathProblem(path)
-    if (reason !== undefined) failed.push({ path, reason })
+    if (sizeBytes === null) {
+      const isNew = reason === undefined && statOf(join(tree.dir, path)) === undefined
+      if (isNew && !(await isExcluded(tree, path, true))) sizes.set(path, 0)
+    } else if (reason !== undefined) failed.push({ path, reason })
     else if (!(await isExcluded(tree, path))) sizes.set(path, sizeBytes)
     else if (paths.includes(path)) failed.push({ path, reason: 'it is excluded from the sync' })
     else result.ignored.push(path)
@@ -68,6 +75,10 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
   for (const [index, path] of [...sizes.keys()].entries())
     if (versions[index]?.startsWith('l')) links.set(path, versions[index].slice(1))
   const writes: ChangeWrite[] = []
+  const report = (path: string, version: string): void => {
+    if (version !== DIRECTORY_VERSION) result.files.push(path)
+    else if (!parents.has(path)) result.files.push(`${path}/`)
+  }
   for (const [index, [path, sizeBytes]] of [...sizes].entries()) {
     const version = versions[index] ?? ABSENT_VERSION
     if (version === ABSENT_VERSION || baseline.possible(path).includes(version)) continue
@@ -77,8 +88,8 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
       if (IGNORE_FILES.includes(basename(path).toLowerCase()) && !paths.includes(path))
         throw new Error('it decides what is uploaded, so it is pulled only by name')
       await checkLink(tree, path, links)
-      if (dryRun) result.files.push(path)
-      else writes.push(writeOf(context, { path, version, sizeBytes }))
+      if (dryRun) report(path, version)
+      else writes.push(writeOf(context, { path, version, sizeBytes, mtimeMs: times.get(path) }))
     } catch (error) {
       failed.push({ path, reason: (error as Error).message })
     }
@@ -95,7 +106,7 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
     if (errors.has(write)) failed.push({ path, reason: (errors.get(write) as Error).message })
     else {
       baseline.confirm(path, version)
-      result.files.push(path)
+      report(path, version)
     }
   }
   await baseline.save()
@@ -116,10 +127,10 @@ function hasPrefix(path: string, prefix: string): boolean {
   return prefix === '' || isWithin(path, prefix)
 }
 
-async function isExcluded(tree: LocalTree, path: string): Promise<boolean> {
+async function isExcluded(tree: LocalTree, path: string, isFolder = false): Promise<boolean> {
   if (tree.entries.has(path)) return false
   // Some file systems ignore case.
-  if (/(^|\/)\.git(\/|$)/i.test(path) || (await tree.ignores(path))) return true
+  if (/(^|\/)\.git(\/|$)/i.test(path) || (await tree.ignores(path, isFolder))) return true
   return isCredentialPath(path)
 }
 
@@ -152,21 +163,23 @@ function checkPullSize(files: Array<[string, number]>): void {
 }
 
 function writeOf({ tree, baseline, remote }: SyncContext, change: Change): ChangeWrite {
-  const { path, version } = change
+  const { path, version, mtimeMs } = change
   const isLink = version.startsWith('l')
-  if (!isLink && !isFileVersion(version)) throw new Error('it cannot be read')
+  const isFolder = version === DIRECTORY_VERSION
+  if (!isLink && !isFolder && !isFileVersion(version)) throw new Error('it cannot be read')
   for (let parent = dirname(path); parent !== '.'; parent = dirname(parent))
     if (lstatIfExists(pathIn(tree.dir, parent)) !== undefined && !baseline.isAtVersion(parent, DIRECTORY_VERSION))
       throw new Error(`${parent} is not a synced directory here`)
     else if (lstatIfExists(pathIn(tree.dir, parent))?.isSymbolicLink()) throw new Error(`${parent} is a symlink here`)
   const target = join(tree.dir, path)
-  if (isLink) return { path: target, change, type: 'link', target: version.slice(1) }
+  if (isFolder) return { path: target, change, mtimeMs, type: 'folder' }
+  if (isLink) return { path: target, change, mtimeMs, type: 'link', target: version.slice(1) }
   const create = async (staged: string): Promise<void> => {
     const fd = createFile(staged, version.startsWith('x') ? 0o777 : 0o666, statOf(target))
     await pipeline(remoteBlocks(remote, change), createWriteStream('', { fd }))
     if ((await versionOf(bytesOf(staged))) !== version) throw new Error('it changed while it was downloaded')
   }
-  return { path: target, change, type: 'file', create }
+  return { path: target, change, mtimeMs, type: 'file', create }
 }
 
 async function* remoteBlocks(remote: RemoteTree, { path, sizeBytes }: Change): AsyncGenerator<Buffer> {

@@ -1,7 +1,8 @@
 /** Sends local edits to a `swarm dev` session. */
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../../../files/archive/byte-names.ts'
+import { statOf } from '../../../files/tree/disk.ts'
 import { bytes, count } from '../../format/units.ts'
 import type { Baseline } from './baseline.ts'
 import type { LocalTree } from './local-tree.ts'
@@ -35,9 +36,10 @@ export async function push(context: SyncContext): Promise<string[]> {
     const differing = [...tree.entries.keys(), ...baseline.paths()].filter(
       (path) => !baseline.isAtVersion(path, tree.version(path)) && !tree.isOnlyIncluded(path)
     )
-    if (differing.length === 0) return sent
     const paths = [...new Set(differing)].toSorted()
-    const changedWhileReading = await send(context, paths)
+    for (const path of paths) tree.retimed.add(path).add(dirname(path))
+    const changedWhileReading = paths.length === 0 ? [] : await send(context, paths)
+    await sendTimes(context)
     sent = [...sent, ...paths]
     if (changedWhileReading.length === 0) return sent
     if (tries === MAX_TRIES)
@@ -85,6 +87,16 @@ async function send({ tree, baseline, remote, admit, notify }: SyncContext, path
     await remote.request('tell', `synced ${largePushSummary}`)
   await reportExcluded(tree, deleted, notify)
   return changedWhileReading
+}
+
+/** Times go last, since each new entry changes the time of its directory. */
+async function sendTimes({ tree, remote }: SyncContext): Promise<void> {
+  const times = [...tree.retimed].flatMap((path) => {
+    const info = tree.entries.has(path) ? statOf(join(tree.dir, path)) : undefined
+    return info === undefined ? [] : [[path, tree.version(path), info.mtimeMs]]
+  })
+  if (times.length > 0) await remote.request('times', times)
+  tree.retimed.clear()
 }
 
 async function reportExcluded(tree: LocalTree, deleted: string[], notify: SyncContext['notify']): Promise<void> {

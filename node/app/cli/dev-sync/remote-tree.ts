@@ -11,7 +11,7 @@ const MAX_RESPONSE_CHARS = 128 << 20
 /**
  * The response schema of each operation. In `put`, `kept` lists conflicts: each path, and the name to which its remote
  * version was moved. In `status`, `work` is the remote working directory. `tell` shows a message to the user in the
- * session.
+ * session. `changed` has the path, size and time of each entry, and a directory has no size.
  */
 const RESPONSE_SCHEMAS = {
   put: z.object({
@@ -31,10 +31,11 @@ const RESPONSE_SCHEMAS = {
   }),
   read: z.string(),
   tell: z.null(),
+  times: z.null(),
   uploaded: z.array(z.tuple([z.string(), z.string()])),
   touched: z.array(z.string()),
   versions: z.array(z.string()),
-  changed: z.array(z.tuple([z.string(), z.int().min(0)])),
+  changed: z.array(z.tuple([z.string(), z.int().min(0).nullable(), z.number()])),
   missing: z.array(z.string())
 }
 type Operation = keyof typeof RESPONSE_SCHEMAS

@@ -86,6 +86,19 @@ test('every kind of edit arrives', async (t) => {
   t.deepEqual(notices, [])
 })
 
+test('times arrive, also of directories and after a touch, but a file that was changed remotely keeps its own', async (t) => {
+  const { edit, here, there, sides } = await setUp(t, 'touch a theirs')
+  const times = (paths: string): string =>
+    `python3 -c 'import os, sys; print([int(os.lstat(p).st_mtime) for p in sys.argv[1:]])' ${paths}`
+  await there('echo remote > theirs')
+  await edit('mkdir d; echo 1 > d/b; touch -t 200101010000 a theirs d/b d')
+  t.is(await there(times('a d/b d')), await here(times('a d/b d')))
+  t.not(await there(times('theirs')), await here(times('theirs')))
+  await there('mkdir -p out/empty; echo 2 > out/c; touch -t 200202020000 out/c out/empty out')
+  t.deepEqual((await pull(sides, { ...ALL, paths: ['out'] })).files, ['out/c', 'out/empty/'])
+  t.is(await here(times('out/c out/empty out')), await there(times('out/c out/empty out')))
+})
+
 test('ignored files, credentials and temporary files stay here', async (t) => {
   const upload = 'echo "*.local" > .gitignore; echo template > keys.local; git init -q; git add -f keys.local'
   const { edit, there, notices } = await setUp(t, upload)
