@@ -20,6 +20,8 @@ const MULTIPART_TIMEOUT_MS = 20 * 60_000
 export interface S3Request extends Pick<WebRequest, 'method' | 'headers' | 'content' | 'signal'> {
   key?: string
   query?: Record<string, string>
+  /** `x-amz-meta-` headers. Unlike `headers`, they must be signed. */
+  metadata?: Record<string, string>
   /** The maximum number of attempts after server or connection errors. */
   tries?: number
 }
@@ -117,13 +119,18 @@ export class S3Client {
     return await this.#send(request)
   }
 
-  async #send({ method = 'GET', key, query, headers: unsigned, content, signal }: S3Request): Promise<S3Response> {
+  async #send({
+    method = 'GET',
+    key,
+    query,
+    headers: unsigned,
+    metadata,
+    content,
+    signal
+  }: S3Request): Promise<S3Response> {
     const url = this.urlOf(key, query)
-    const type = content === undefined ? {} : { 'Content-Type': 'application/octet-stream' }
-    const headers = (this.#sign(url, { method, headers: type, body: content })?.headers ?? type) as Record<
-      string,
-      string
-    >
+    const own = { ...metadata, ...(content !== undefined && { 'Content-Type': 'application/octet-stream' }) }
+    const headers = (this.#sign(url, { method, headers: own, body: content })?.headers ?? own) as Record<string, string>
     // `isAnswer` accepts every status as final, so redirects are not followed. They would leak the session token to
     // another host.
     const webRequest = { method, headers: { ...unsigned, ...headers }, content, signal, isAnswer: () => true }

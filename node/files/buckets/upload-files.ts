@@ -20,6 +20,12 @@ export interface LocalFile {
   file: string
   key: string
   sizeBytes: number
+  mtimeMs: number
+}
+
+/** An object's own time is that of its upload. rclone and s3fs read the file's time from this header. */
+export function timeHeader(mtimeMs: number | undefined): Record<string, string> {
+  return mtimeMs === undefined ? {} : { 'x-amz-meta-mtime': (mtimeMs / 1000).toFixed(6) }
 }
 
 export function partBytesOf(sizeBytes: number): number {
@@ -38,7 +44,7 @@ export async function findFiles(folders: Folders): Promise<{ files: LocalFile[];
       // The job created these symlinks, so they must not expose other files on this machine.
       const file = entry.isSymbolicLink() ? await realpath(path).catch(() => '') : path
       const stats = isWithin(file, root) ? await stat(file).catch(explainInvalidName) : undefined
-      if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size })
+      if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size, mtimeMs: stats.mtimeMs })
       else skipped.push(key)
     }
   }

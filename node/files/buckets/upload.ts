@@ -2,8 +2,8 @@
 import { forEachConcurrently } from '../../core/concurrently.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { refused, bucketServerError } from './errors.ts'
-import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
-import { type S3Client, textOf } from './s3-client.ts'
+import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart, timeHeader } from './upload-files.ts'
+import { type S3Client, type S3Request, textOf } from './s3-client.ts'
 
 /** How long a part may wait for one of the concurrent upload slots. */
 const SLOT_WAIT_MS = 86_400_000
@@ -23,13 +23,14 @@ export interface UploadOptions {
   onProgress?: (sentBytes: number, sizeBytes: number) => void
 }
 
-/** Uploads `length` bytes of a file from offset `at`, and resolves with the part's ETag. */
-type PutPart = (at: number, length: number, query: Record<string, string>) => Promise<string>
+/** Uploads `length` bytes of a file from offset `at`, and resolves with the part's ETag. Only a whole file has `mtimeMs`. */
+type PutPart = (at: number, length: number, query: Record<string, string>, mtimeMs?: number) => Promise<string>
 
 /** A file to upload. It is either on this machine or on a provider. */
 export interface SourceFile {
   key: string
   sizeBytes: number
+  mtimeMs?: number | undefined
   put: PutPart
   /**
    * Rejects unless the object was stored. `etag` is undefined after a multipart upload, where the store itself checks
@@ -54,9 +55,10 @@ export async function uploadFolders(
   const sources = files.map(
     (file): SourceFile => ({
       ...file,
-      async put(at, length, query) {
+      async put(at, length, query, mtimeMs) {
+        const metadata = timeHeader(mtimeMs)
         const request = { key: file.key, query, content: await readPart(file, at, length), signal: options.signal }
-        return (await client.sendOrThrow({ ...request, method: 'PUT', tries: MAX_TRIES })).headers.etag ?? ''
+        return (await client.sendOrThrow({ ...request, method: 'PUT', metadata, tries: MAX_TRIES })).headers.etag ?? ''
       }
     })
   )
@@ -76,16 +78,16 @@ export async function uploadFiles(
   const slots = new Semaphore(CONCURRENCY)
   let sentBytes = 0
   await forEachConcurrently(files, CONCURRENCY, async (file) => {
-    const put: PutPart = async (at, length, query) => {
+    const put: PutPart = async (at, length, query, mtimeMs) => {
       if (!(await slots.acquire(1, SLOT_WAIT_MS, signal))) throw new Error('the upload was interrupted')
-      const etag = await file.put(at, length, query).finally(() => slots.release())
+      const etag = await file.put(at, length, query, mtimeMs).finally(() => slots.release())
       sentBytes += length
       onProgress?.(sentBytes, sizeBytes)
       return etag
     }
     let etag: string | undefined
     if (file.sizeBytes > partBytesOf(file.sizeBytes)) await uploadParts(client, file, put, signal)
-    else etag = await put(0, file.sizeBytes, {})
+    else etag = await put(0, file.sizeBytes, {}, file.mtimeMs)
     await file.check?.(etag)
   })
   return { files: files.length, sizeBytes, skipped }
@@ -93,14 +95,14 @@ export async function uploadFiles(
 
 async function uploadParts(
   client: S3Client,
-  { key, sizeBytes }: SourceFile,
+  { key, sizeBytes, mtimeMs }: SourceFile,
   put: PutPart,
   signal: AbortSignal
 ): Promise<void> {
   const partBytes = partBytesOf(sizeBytes)
   const parts = Array.from({ length: Math.ceil(sizeBytes / partBytes) }, () => '')
   const request = { key, signal, tries: MAX_TRIES }
-  const uploadId = await createMultipartUpload(client, request)
+  const uploadId = await createMultipartUpload(client, { ...request, metadata: timeHeader(mtimeMs) })
   try {
     await forEachConcurrently(parts.keys(), CONCURRENCY, async (index) => {
       const at = index * partBytes
@@ -119,7 +121,7 @@ async function uploadParts(
   }
 }
 
-async function createMultipartUpload(client: S3Client, request: { key: string; signal: AbortSignal }): Promise<string> {
+async function createMultipartUpload(client: S3Client, request: S3Request): Promise<string> {
   const { xml } = await client.sendOrThrow({ ...request, method: 'POST', query: { uploads: '' } })
   const uploadId = textOf(xml, 'UploadId')
   if (uploadId === '') throw bucketServerError(client.urlOf().host, 'its answer is not that of an S3 server')

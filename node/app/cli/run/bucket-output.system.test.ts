@@ -27,7 +27,7 @@ const LOOPBACK = {
   SWARM_MODEL_HUB: 'none'
 }
 const ODD = 'sub/ü +%20&?#=(x).txt'
-const WRITE = `cd $SWARM_OUTPUT; mkdir sub; printf new >a; : >empty; printf odd >'${ODD}'; seq 1500000 >big; ln -s a link; ln -s sub last`
+const WRITE = `cd $SWARM_OUTPUT; mkdir sub; printf new >a; : >empty; printf odd >'${ODD}'; seq 1500000 >big; ln -s a link; ln -s sub last; touch -d @1000000000 a big`
 const big = Array.from({ length: 1_500_000 }, (_, at) => `${at + 1}\n`).join('')
 const WRITTEN = Object.entries({ a: 'new', empty: '', [ODD]: 'odd', big, link: 'new' })
   .map(([key, content]) => `${hash('md5', content)}  ${key}`)
@@ -104,7 +104,14 @@ async function setUp(t: ExecutionContext, names: string[]) {
 it(`providers upload directly, and the requester does where they cannot${NEEDS}`, async (t) => {
   const { endpoint, rclone, store, providers, run, workDir, job, objects } = await setUp(t, ['anna', 'ben'])
 
+  // One is sent whole, and one in parts.
+  const checkTimes = async (prefix: string): Promise<void> => {
+    const listed = JSON.parse(await rclone(['lsjson', `s3:lab/${prefix}`])) as Array<{ Name: string; ModTime: string }>
+    const old = listed.filter(({ ModTime }) => Date.parse(ModTime) === 1e12)
+    t.deepEqual(old.map(({ Name }) => Name).sort(), ['a', 'big', 'link'])
+  }
   const { stderr } = await job('direct')
+  await checkTimes('direct')
   t.regex(stderr, /direct\/last is a symbolic link[^]*uploaded directly by/)
   t.deepEqual(await objects('direct'), WRITTEN)
   t.deepEqual([store.direct.length, store.relayed], [6, 0])
@@ -114,7 +121,11 @@ it(`providers upload directly, and the requester does where they cannot${NEEDS}`
   // A URL is good for one key and one content.
   const { url = '', headers } = store.direct.find((put) => put.url?.startsWith('/lab/direct/a?'))!
   const isAccepted = async (path: string, body: string, hashed = body): Promise<boolean> => {
-    const sent = { 'content-type': 'application/octet-stream', 'content-md5': hash('md5', hashed, 'base64') }
+    const sent = {
+      'content-type': 'application/octet-stream',
+      'content-md5': hash('md5', hashed, 'base64'),
+      'x-amz-meta-mtime': String(headers['x-amz-meta-mtime'])
+    }
     return (await fetch(`http://${headers.host}${path}`, { method: 'PUT', headers: sent, body })).ok
   }
   t.true(await isAccepted(url, 'new'))
@@ -124,6 +135,7 @@ it(`providers upload directly, and the requester does where they cannot${NEEDS}`
 
   await job('private', { shell: { AWS_ENDPOINT_URL: endpoint } })
   t.deepEqual(await objects('private'), WRITTEN)
+  await checkTimes('private')
   t.is(globSync(`${workDir}/**/big`).length, 1)
 
   // The provider reports a write that never arrived, and an older object has the same size.

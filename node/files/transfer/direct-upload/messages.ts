@@ -8,6 +8,7 @@ import * as z from 'zod'
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
 import { Queue } from '../../../core/queues.ts'
 import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
+import { timeHeader } from '../../buckets/upload-files.ts'
 import { ReportedOutside } from '../../output-schema.ts'
 import { guardStream } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
@@ -21,7 +22,14 @@ const TEXT = z.string().max(8192)
 
 export const Listing = z.object({
   files: z
-    .array(z.object({ key: PATH, sizeBytes: COUNT, area: AreaSchema.optional().catch(undefined) }))
+    .array(
+      z.object({
+        key: PATH,
+        sizeBytes: COUNT,
+        mtimeMs: z.number().optional(),
+        area: AreaSchema.optional().catch(undefined)
+      })
+    )
     .max(ARCHIVE_LIMITS.maxEntries),
   skipped: z.array(PATH).max(ARCHIVE_LIMITS.maxEntries),
   leftBehind: TEXT.optional(),
@@ -38,7 +46,7 @@ export const PartRequest = z.object({
   file: COUNT,
   at: COUNT,
   length: COUNT,
-  put: z.object({ url: z.string(), md5: z.base64().length(24) }).optional()
+  put: z.object({ url: z.string(), md5: z.base64().length(24), mtimeMs: z.number().optional() }).optional()
 })
 export type PartRequest = z.infer<typeof PartRequest>
 
@@ -56,8 +64,13 @@ export function uploadTimeoutMs(archiveBytes: number): number {
 }
 
 /** The headers covered by a presigned URL's signature, so that the URL cannot upload other content. */
-export function partHeaders(length: number, md5: string): Record<string, string> {
-  return { 'Content-Type': 'application/octet-stream', 'Content-Length': String(length), 'Content-MD5': md5 }
+export function partHeaders(length: number, md5: string, mtimeMs?: number): Record<string, string> {
+  return {
+    'Content-Type': 'application/octet-stream',
+    'Content-Length': String(length),
+    'Content-MD5': md5,
+    ...timeHeader(mtimeMs)
+  }
 }
 
 /** The message channel. Always keep a `receive` call pending, or the idle timeout expires. */

@@ -139,7 +139,7 @@ export class DirectUploads {
     await refuseRestored(folder)
     const { files, skipped } = await findFiles([{ folder, prefix: '' }])
     const areas = new Map(listing.map(({ path, area }) => [path, area]))
-    const listed = files.map(({ key, sizeBytes }) => ({ key, sizeBytes, area: areas.get(key) }))
+    const listed = files.map(({ key, sizeBytes, mtimeMs }) => ({ key, sizeBytes, mtimeMs, area: areas.get(key) }))
     return { files, listing: { files: listed, skipped, leftBehind, writtenOutside } }
   }
 }
@@ -162,7 +162,7 @@ async function handlePartRequest(
   if (url?.origin !== origin) throw new Error(`the URL is not one of ${web.name}`)
   if (url.href.length > REQUEST_BYTES) throw new Error('the URL is too long')
   const onSend = (): void => charge(length)
-  const headers = partHeaders(length, put.md5)
+  const headers = partHeaders(length, put.md5, put.mtimeMs)
   return await uploadPart(web, put.url, { method: 'PUT', headers, content, signal, onSend, isAnswer: () => true })
 }
 

@@ -53,7 +53,7 @@ export async function uploadFromProviders(
       if (sizeBytes > MAX_SPARSE_RATIO * maxBytes) throw new Error('the result exceeds --max-result')
       await onListing(
         sha256,
-        files.map(({ key, ...file }) => ({ ...file, path: key }))
+        files.map(({ key, sizeBytes, area }) => ({ path: key, sizeBytes, area }))
       )
       const requestPart = createPartRequester(messages)
       const row = { peer, name, folder: '', sha256, sizeBytes, missing: false, reason: '' }
@@ -74,21 +74,22 @@ type SendPartRequest = (request: Omit<PartRequest, 'id'>) => Promise<string>
 
 function remoteFile(
   client: S3Client,
-  { key, sizeBytes, index: file }: Listing['files'][number] & { index: number },
+  { key, sizeBytes, mtimeMs, index: file }: Listing['files'][number] & { index: number },
   requestPart: SendPartRequest,
   signal: AbortSignal
 ): SourceFile {
   return {
     key,
     sizeBytes,
-    async put(at, length, query) {
+    mtimeMs,
+    async put(at, length, query, timeMs) {
       const md5 = await requestPart({ file, at, length })
       if (!/^[A-Za-z\d+/]{22}==$/.test(md5)) throw new Error(`the provider sent no checksum of ${key}`)
       return await requestPart({
         file,
         at,
         length,
-        put: { url: client.presignPut(key, query, partHeaders(length, md5)), md5 }
+        put: { url: client.presignPut(key, query, partHeaders(length, md5, timeMs)), md5, mtimeMs: timeMs }
       })
     },
     async check(etag) {
