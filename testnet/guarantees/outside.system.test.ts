@@ -1,6 +1,6 @@
 /** Files in a job's home directory and in `/tmp` return, or with `--no-in-place` are named. */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { stage } from '../local/_shared-stage.ts'
 import { NEEDS, test as it } from '../local/_stage.ts'
 
@@ -87,6 +87,56 @@ subprocess.run(["ray", "job", "submit", "--", "sh", "-c", 'printf %s "$(pwd -P)"
   t.is((await running.ended).code, 0, running.stdout + running.stderr)
   t.deepEqual(filesIn(output), [`swarm-home/submitted: ${project}`, `swarm-home/task: ${project}`])
 })
+
+const PIECE = `import pathlib, sys, swarm
+def work(word):
+    download = pathlib.Path.home() / "download"
+    if not download.exists(): download.write_text("once")
+    (pathlib.Path.home() / f"model-{word}").write_text(word)
+    pathlib.Path("/tmp/rows").write_text(word)
+if sys.argv[1:]: work(sys.argv[1])
+else:
+    for piece in swarm.pieces(): work(piece.word); piece.done()
+    (pathlib.Path.home() / ".telemetry").write_text("after the loop")
+`
+const OF_PIECES = [
+  'piece-2/swarm-tmp/rows: 2',
+  'swarm-home/download: once',
+  'swarm-home/model-1: 1',
+  'swarm-home/model-2: 2',
+  'swarm-tmp/rows: 1'
+]
+
+for (const [what, flags, args, expected] of [
+  ["a map's pieces return them", [], ['{}'], OF_PIECES],
+  ["a map's loop returns them", [], [], OF_PIECES],
+  ['a map with --no-in-place names them', ['--no-in-place'], ['{}'], []]
+] as const)
+  it(`${NEEDS} ${what}`, async (t) => {
+    const output = stage.output()
+    const home = stage.output()
+    mkdirSync(home, { recursive: true })
+    // Without --memory, a provider runs one worker.
+    const only = ['--only', stage.peerOf(stage.providers[0]!), '--name', basename(output)]
+    const command = [
+      'map',
+      '1..2',
+      '--ray',
+      'none',
+      ...only,
+      ...flags,
+      '--output',
+      output,
+      '--',
+      'python',
+      'main.py',
+      ...args
+    ]
+    const { code, stderr } = await stage.start(stage.requester, command, stage.folder(PIECE), { HOME: home }).ended
+    t.is(code, 0, stderr)
+    t.deepEqual(filesIn(output), [...expected])
+    t.is(stderr.includes('are not returned, such as /tmp/rows'), expected.length === 0, stderr)
+  })
 
 /** The path and content of each file that any provider has returned. */
 function filesIn(output: string): string[] {

@@ -164,20 +164,23 @@ it(`${NEEDS} the entry point of an image gets each piece of a map, and never the
 it(`${NEEDS} a piece finds no files of earlier pieces in the WORKDIR, and what is not returned is named`, async (t) => {
   const main = `import os, sys
 for folder in ('/output', '/app/plots'): os.makedirs(folder, exist_ok=True)
-for path in ('/app/rows', '/app/own', '/output/lost'):
+for path in ('/app/rows', '/app/own', '/output/lost', f'/tmp/own-{sys.argv[1]}', os.path.expanduser(f'~/own-{sys.argv[1]}')):
     with open(path, 'a') as file: file.write(sys.argv[1])
 print(open('/app/rows').read(), open('/app/own').read()[:3])
 `
   const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
   const image = join(stage.dir, 'appends.tar')
-  const layers = [hostLayer(), layerOf({ 'app/main.py': main, 'app/own': 'own' })]
+  const layers = [hostLayer(), layerOf({ 'app/main.py': main, 'app/own': 'own', 'tmp/own-0': 'of the image' })]
   writeFileSync(image, savedImages('docker', [miniImage(layers, { config })], ['appends:1']))
-  const flags = ['--name', 'appends', '--memory', '800MB', '--output', stage.output(), '--image', image]
+  const output = stage.output()
+  const flags = ['--name', 'appends', '--memory', '800MB', '--output', output, '--image', image]
   const args = ['map', ...flags, '1..6', '--', '{}']
   const { code, stdout, stderr } = await stage.start(stage.requester, args, stage.folder('')).ended
   t.is(code, 0, stderr)
   t.is(stdout, [1, 2, 3, 4, 5, 6].map((number) => `${number} own\n`).join(''))
   for (const part of [/such as \/output\/lost:/, /changed \/app\/own of/]) t.regex(stderr, part)
+  for (const area of ['swarm-home', 'swarm-tmp'])
+    t.deepEqual(readdirSync(join(output, 'files', area)).sort(), ['own-1', 'own-2', 'own-3', 'own-4', 'own-5', 'own-6'])
 })
 
 it(`${NEEDS} an image file goes from the requester to the members of a job, which all get the same`, async (t) => {

@@ -86,8 +86,11 @@ class Outside:
         folder, layer = self.folders[area], ""
         if self._is_in_image(folder):
             layer = image.LAYER + folder[len(image.ROOT) :]
-            if not (os.path.isdir(layer) and os.listdir(layer)):
-                return
+        # A map's worker runs inside the image.
+        elif "SWARM_WORKDIR" in os.environ and os.stat(folder).st_dev == os.stat("/").st_dev:
+            layer = image.LAYER + folder
+        if layer and not (os.path.isdir(layer) and os.listdir(layer)):
+            return
         names = [folder, *(alias for alias, target in self._aliases.folders.items() if target == folder)]
         others = {other[len(name) + 1 :] for name in names for other in self._others if is_within(other, name)}
         own = [_OWN_IN_RAY] if folder == self._scratch else []
@@ -146,7 +149,7 @@ def largest(tops: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 
 def of_this_job() -> Outside:
-    """For a process that has the program's variables, in a job without an image."""
+    """For a process that has the program's variables, and sees the files as the program does."""
     home = os.environ.get("HOME", "")
     return Outside(OUTPUT, WORK, f"{ROOT}/tmp", "", home, Aliases(OUTPUT, WORK, "", home))
 

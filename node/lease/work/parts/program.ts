@@ -338,6 +338,8 @@ export class LeaseProgram {
     const { ray, info } = this.#options
     // A map's worker judges each piece itself.
     if (isMapWorker(command) && !isStrict(info() ?? {})) this.addVariables({ SWARM_ONLY_REPORTS: '1' })
+    if (isMapWorker(command) && (await this.fields()).localMounts?.home !== undefined)
+      this.addVariables({ SWARM_RETURNS_OUTSIDE: '1' })
     const surroundings = await this.surroundings(rank)
     const logFile = this.#logFile(rank)
     const marksStderr = decodeFields(surroundings.env).marksStderr

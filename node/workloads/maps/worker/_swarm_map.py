@@ -184,7 +184,8 @@ def make_runner():
     env.setdefault("SWARM_DEBUG_WAIT", "0")
     output = env.setdefault("SWARM_OUTPUT", os.path.join(ROOT, "output"))
     os.makedirs(output, exist_ok=True)
-    return Runner(WORK, Workspace(WORK, SENT, output, env.get("SWARM_SUBDIR", "")), env, f"http://127.0.0.1:{PORT}/next")
+    workspace = Workspace(WORK, SENT, output, env.get("SWARM_SUBDIR", ""), env.pop("SWARM_RETURNS_OUTSIDE", "") == "1")
+    return Runner(WORK, workspace, env, f"http://127.0.0.1:{PORT}/next")
 
 
 class Door(BaseHTTPRequestHandler):

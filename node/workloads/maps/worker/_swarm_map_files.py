@@ -28,11 +28,16 @@ class Written(NamedTuple):
     path: str
     info: os.stat_result
 
+    @property
+    def is_hidden_in_home(self) -> bool:
+        """Libraries write these at any time, so they must neither restart a loop nor fail it."""
+        return self.name.startswith(f"{outside.HOME}/.")
+
 
 class Workspace:
-    """The working directory and `$SWARM_OUTPUT`."""
+    """The working directory, `$SWARM_OUTPUT`, the home and `/tmp`."""
 
-    def __init__(self, work: str, sent: str, output: str, subdir: str = "") -> None:
+    def __init__(self, work: str, sent: str, output: str, subdir: str = "", returns_outside: bool = False) -> None:
         # With `--repository`, the program starts in a subdirectory of the upload.
         self._start, self._work = work, work[: -len(subdir) - 1] if subdir else work
         self._sent, self._output = sent, os.path.realpath(output)
@@ -53,7 +58,11 @@ class Workspace:
         self._folders: set[str] = set()
         # A loss is named once, or it would crowd out other warnings.
         self._has_named_outside = False
-        self._pieces = 0
+        # Outside of a sandbox, the home and /tmp are the host's.
+        self._places = outside.of_this_job() if self._output == os.path.realpath(outside.OUTPUT) else None
+        self._returns_outside = returns_outside
+        # Files there stay, since programs keep their downloads in them. This has the ctime of those taken.
+        self._outside: dict[str, int | None] = {}
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
@@ -94,6 +103,10 @@ class Workspace:
                 name = f"image/{name}"
             names.add(name)
             files.append(Written(name, path, info))
+        for name, path, info in self._in_home_and_tmp() if self._returns_outside else ():
+            while name in names:
+                name = f"other/{name}"
+            files.append(Written(name, path, info))
         return files
 
     def results(self) -> list[Written]:
@@ -133,22 +146,23 @@ class Workspace:
                 yield Written(name, path, info)
 
     def resolve(self, path: str) -> str:
-        """The upload can also be mounted at its local path. This names such a file by its path in the working directory."""
+        """The upload and the home can also be mounted at their local paths. This gives a file the path that `written` has."""
         folder = os.path.dirname(path)
         while folder.startswith("/") and folder != "/":
-            with contextlib.suppress(OSError):
-                if os.path.samefile(folder, self._work):
-                    return self._work + path[len(folder) :]
+            for root in (self._work, *self._outside_folders()):
+                with contextlib.suppress(OSError):
+                    if os.path.samefile(folder, root):
+                        return root + path[len(folder) :]
             folder = os.path.dirname(folder)
         return path
 
     def unfinished(self, open_files: dict[str, bool]) -> list[str]:
         """The names of those open files that are results. A sent file can look unchanged while its new end is in a buffer."""
-        roots = tuple(os.path.join(root, "") for root in (self._work, self._output, self._workdir) if root)
+        roots = tuple(os.path.join(root, "") for root in (self._work, self._output, self._workdir, *self._outside_folders()) if root)
         inside = [path for path in open_files if path.startswith(roots)]
         if not inside:
             return []
-        names = {file.path: file.name for file in self.written()}
+        names = {file.path: file.name for file in self.written() if not file.is_hidden_in_home}
         for path in inside:
             if open_files[path] and os.path.isfile(self._as_sent(path)):
                 names.setdefault(path, os.path.relpath(path, self._start))
@@ -174,17 +188,20 @@ class Workspace:
                 elif not stat.S_ISREG(info.st_mode):
                     warnings.append(f"{name} is not returned: it is neither a file nor a link to a file of the program")
                     continue
+                elif path in self._outside and not os.path.lexists(path):
+                    # A program that still runs has removed its temporary file.
+                    continue
                 elif is_log:
                     if not self._copy_new_part(path, info, kept):
                         continue
                 else:
                     if not info.st_mode & stat.S_IRUSR:
                         os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
-                    stays = path in self._in_image or path in self._setup or prepared_mark(path)
+                    stays = path in self._outside or path in self._in_image or path in self._setup or prepared_mark(path)
                     (shutil.copy2 if stays else shutil.move)(path, kept)
                 now = os.stat(kept)
                 files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777, "mtimeMs": now.st_mtime_ns // 1000 / 1000})
-                if is_log or path in self._setup:
+                if is_log or path in self._setup or path in self._outside:
                     files[-1]["ofWorker"] = True
         finally:
             # Also after an error, or the next piece would return them as its own.
@@ -192,6 +209,9 @@ class Workspace:
                 if file.path not in open_logs and file.path not in self._setup:
                     self._reset(file.path)
             self._is_setup_returned = True
+        if any(file.path in self._outside for file in written):
+            # Or a quick edit by the next piece would not show.
+            time.sleep(TICK_S)
         kept_changes = [file.path for file in written if self._in_image.get(file.path) is not None]
         if kept_changes:
             warnings.append(
@@ -223,29 +243,29 @@ class Workspace:
     def _name_left_behind(self, warnings: list[str]) -> None:
         if self._workdir and not self._has_named_outside:
             paths = (f"/{name}" for name, _ in image.changed(self._workdir, "/", root=""))
-            outside = sorted(path for path in paths if not path.startswith(os.path.join(self._workdir, "")))
-            if outside:
+            returned = tuple(os.path.join(root, "") for root in (self._workdir, *self._outside_folders()))
+            if elsewhere := sorted(path for path in paths if not path.startswith(returned)):
                 self._has_named_outside = True
                 warnings.append(
-                    f"files outside the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
+                    f"files outside the image's WORKDIR are not returned, such as {', '.join(elsewhere[:MAX_NAMED])}: "
                     "write results to the working directory or to $SWARM_OUTPUT"
                 )
-        self._pieces += 1
-        # A setup script may have filled the home, so it is searched only after 1, 2, 4, 8 and so on pieces.
-        is_due = self._pieces & (self._pieces - 1) == 0
-        if is_due and not self._has_named_outside and (outside := self._in_home_and_tmp()):
+        if not (self._returns_outside or self._has_named_outside) and (file := next(self._in_home_and_tmp(), None)):
             self._has_named_outside = True
-            warnings.append(
-                f"files in ~ and /tmp are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
-                "write results to the working directory or to $SWARM_OUTPUT"
-            )
+            area, _, name = file.name.partition("/")
+            warnings.append(f"with --no-in-place, files in ~ and /tmp are not returned, such as {outside.LABELS[area]}/{name}")
 
-    def _in_home_and_tmp(self) -> list[str]:
-        # In an image, /tmp has files of its own. Outside of a sandbox, both folders are the host's.
-        if self._workdir or self._output != os.path.realpath(outside.OUTPUT):
-            return []
-        places = outside.of_this_job()
-        return [top["path"] for top in outside.largest([top for area in places.folders for top in places.measure(area)])]
+    def _outside_folders(self) -> Collection[str]:
+        return self._places.folders.values() if self._places and self._returns_outside else ()
+
+    def _in_home_and_tmp(self) -> Iterator[Written]:
+        if self._places is None:
+            return
+        for area, folder in self._places.folders.items():
+            for name, info in self._places.written(area, _raise if self._returns_outside else None):
+                path = os.path.join(folder, name)
+                if path not in self._in_image and self._outside.setdefault(path, None) != info.st_ctime_ns:
+                    yield Written(f"{area}/{name}", path, info)
 
     def _new_folders(self) -> Iterator[tuple[str, str]]:
         """The names and paths of those that this piece has made. A layer is quicker to search, since it has only what was written."""
@@ -289,6 +309,10 @@ class Workspace:
 
     def _reset(self, path: str) -> None:
         self._taken.pop(path, None)
+        if path in self._outside:
+            with contextlib.suppress(FileNotFoundError):
+                self._outside[path] = os.lstat(path).st_ctime_ns
+            return
         if prepared_mark(path) and os.path.lexists(path):
             (self._in_image if path in self._in_image else self._prepared)[path] = os.lstat(path).st_ctime_ns
             return

@@ -106,7 +106,7 @@ class Runner:
                 f"the program was killed {ENDING_S} s after its loop over swarm.pieces(): "
                 "output from after the loop belongs to no piece and is not returned"
             )
-        files = [file.name for file in self._workspace.results() if file.path not in logs]
+        files = [file.name for file in self._workspace.results() if file.path not in logs and not file.is_hidden_in_home]
         log = program.take_log()
         if program.has_printed and not self._has_results:
             warnings.append(ONLY_PRINTED)
