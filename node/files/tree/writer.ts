@@ -16,6 +16,8 @@ import { hasLinkAbove, isExecutable, namesIn, statOf } from './disk.ts'
 /** What a real, absolute path is to hold. `nothing` removes a file, a link or an empty directory. */
 export type Write = { path: string; mtimeMs?: number | undefined } & (
   | { type: 'file'; create: (staged: string) => Promise<void> }
+  /** A finished file on the same file system. It stays at `from` if it cannot get its name. */
+  | { type: 'move'; from: string }
   | { type: 'link'; target: string }
   | { type: 'folder'; mode?: number | undefined }
   | { type: 'nothing' }
@@ -77,7 +79,7 @@ export async function writeTree<W extends Write>(
 
   const folders = writes.filter(({ type }) => type === 'folder').toSorted((a, b) => a.path.length - b.path.length)
   const removals = writes.filter(({ type }) => type === 'nothing').toSorted((a, b) => b.path.length - a.path.length)
-  const entries = writes.filter(({ type }) => type === 'file' || type === 'link')
+  const entries = writes.filter(({ type }) => type !== 'folder' && type !== 'nothing')
   const changedFolders = new Set(writes.map(({ path }) => dirname(path)))
   const existing = new Set<string>()
   const makeFolder = (path: string, mode = 0o777): void => {
@@ -91,8 +93,8 @@ export async function writeTree<W extends Write>(
   const staged = new Map<W, string>()
   const stage = async (write: W): Promise<void> => {
     if (write.type === 'folder') return makeFolder(write.path, write.mode)
-    makeFolder(dirname(write.path))
-    const path = stagingPath(write.path)
+    if (write.type !== 'move') makeFolder(dirname(write.path))
+    const path = write.type === 'move' ? write.from : stagingPath(write.path)
     staged.set(write, path)
     if (write.type === 'link') fs.symlinkSync(bytesOf(write.target), bytesOf(path))
     if (write.type === 'file') await write.create(path)
@@ -101,6 +103,7 @@ export async function writeTree<W extends Write>(
   const commit = async (write: W): Promise<void> => {
     const path = staged.get(write) ?? ''
     await makeWay?.(write, path)
+    if (write.type === 'move') makeFolder(dirname(write.path))
     if (write.type !== 'nothing') fs.renameSync(bytesOf(path), bytesOf(write.path))
     else if (statOf(write.path)?.isDirectory() === true) fs.rmdirSync(bytesOf(write.path))
     else fs.unlinkSync(bytesOf(write.path))
@@ -110,11 +113,11 @@ export async function writeTree<W extends Write>(
   try {
     await forEach(folders, stage)
     await forEach(entries, stage, concurrency)
-    await syncPaths([...staged].flatMap(([write, path]) => (write.type === 'file' && !errors.has(write) ? path : [])))
+    await syncPaths([...staged].flatMap(([write, path]) => (write.type !== 'link' && !errors.has(write) ? path : [])))
     await prepare?.({ errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
     await forEach([...removals, ...entries], commit)
   } finally {
-    for (const path of staged.values()) removeLeftover(path)
+    for (const [write, path] of staged) if (write.type !== 'move') removeLeftover(path)
   }
   // Each new entry has changed the time of its directory.
   await forEach(folders, ({ path, mtimeMs }) => setTime(path, mtimeMs))

@@ -7,7 +7,7 @@ import { rm, rmdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
-import { syncAll } from '../../../core/disk/sync.ts'
+import { syncToDisk } from '../../../core/disk/sync.ts'
 import { Backups } from '../../../files/tree/backups.ts'
 
 export interface WrittenFile {
@@ -97,15 +97,9 @@ export class WrittenFiles {
       appendFileSync(this.#paths.record, `\n${JSON.stringify([name, current])}`, { mode: 0o600 })
   }
 
-  /** Syncs these files, their parent directories and the manifest to disk. */
-  async sync(names: readonly string[]): Promise<void> {
-    if (names.length === 0) return
-    const withParents = new Set(['.'])
-    for (const name of names)
-      for (let ancestor = name; !withParents.has(ancestor); ancestor = dirname(ancestor)) withParents.add(ancestor)
-    const paths = [...withParents].map((name) => this.pathOf(name))
-    await syncAll(this.pathOf('.'), paths)
-    await syncAll(dirname(this.#paths.record), [this.#paths.record])
+  /** Syncs the manifest to disk. */
+  async sync(): Promise<void> {
+    await syncToDisk(this.#paths.record)
   }
 
   /** Deletes a recorded file, or backs it up if it was edited or is marked `keep`. */

@@ -5,11 +5,12 @@
  */
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { chmod, rm, utimes, writeFile } from 'node:fs/promises'
+import { chmod, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PiecePhase } from '../../../../protocol/map/pieces.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
+import { syncToDisk } from '../../../core/disk/sync.ts'
 import { failureReasonIn } from '../../../core/text/last-words.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
@@ -17,7 +18,7 @@ import type { MapSetup, MapView } from '../setup.ts'
 import type { DownloadedResult } from '../workers/worker-link.ts'
 import { type Outcome, Outcomes } from './outcomes.ts'
 import { Outputs, RESULTS_FILE } from './outputs.ts'
-import { type Owner, ResultFolder } from './result-folder.ts'
+import { type Arrival, logOwner, type Owner, ResultFolder } from './result-folder.ts'
 import { TABLE_FILE, writeTable } from './table.ts'
 
 const RETRY_MS = 2_000
@@ -40,6 +41,12 @@ export interface FinalResult {
     DownloadedResult,
     'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'folders' | 'hasSetup'
   >
+}
+
+interface PreparedResult {
+  outcome: Omit<Outcome, 'files'>
+  files: Arrival[]
+  log: Arrival[]
 }
 
 export class Collector {
@@ -107,17 +114,18 @@ export class Collector {
       // Batch all results that have arrived meanwhile, from any worker, into one disk sync.
       const batch = this.#pendingResults.splice(0)
       if (batch.length === 0) return
-      const outcomes: Outcome[] = []
-      for (const finalResult of batch) {
-        const owner = randomUUID()
-        const placed = new Map<string, string>()
-        await this.#retryUntilStored(
-          async () => void outcomes.push(await this.#placeResult(finalResult, owner, placed))
-        )
-      }
+      const prepared: PreparedResult[] = []
+      for (const finalResult of batch)
+        await this.#retryUntilStored(async () => void prepared.push(await this.#prepare(finalResult)))
       await this.#retryUntilStored(async () => {
+        const arrivals = prepared.flatMap(({ files, log }) => [...files, ...log])
+        await this.#results.place(arrivals)
+        if (arrivals.length > 0) await this.#results.written.sync()
         await this.#outputs.sync()
-        await this.#results.written.sync(outcomes.flatMap(({ files }) => files))
+        const outcomes = prepared.map(({ outcome, files }) => ({
+          ...outcome,
+          files: files.flatMap(({ name }) => name ?? [])
+        }))
         this.#results.folders.add(
           outcomes.flatMap(({ owner, exit }, at) =>
             owner === undefined || exit !== 0 ? [] : [[owner, batch[at]?.answer.folders ?? []] as const]
@@ -179,7 +187,7 @@ export class Collector {
         await written.discard(TABLE_FILE)
         await writeTable(this.#folder, this.#list, this.outcomes)
         written.adopt(TABLE_FILE)
-        await written.sync([...written.files.keys()])
+        await syncToDisk(written.pathOf(RESULTS_FILE))
         await written.save()
       })
       // A later step reads the directory as soon as the map has ended, and must not see partial downloads of late
@@ -215,43 +223,39 @@ export class Collector {
     }
   }
 
-  /**
-   * Moves a result's output and files into place.
-   * @param placed the files that an earlier attempt has already moved: maps the download path to the final name
-   */
-  async #placeResult(
-    { provider, tries, answer }: FinalResult,
-    owner: string,
-    placed: Map<string, string>
-  ): Promise<Outcome> {
-    const { piece, exit, tookMs, log, output, outputFile, arrivedFiles, folders = [] } = answer
+  /** Stores a result's output, and readies its files for the result directory. */
+  async #prepare({ provider, tries, answer }: FinalResult): Promise<PreparedResult> {
+    const { piece, exit, tookMs, output, outputFile, arrivedFiles, folders = [], hasSetup } = answer
+    const owner = randomUUID()
     const { offset, bytes } =
       outputFile === undefined
         ? this.#outputs.add(output ?? Buffer.alloc(0))
         : await this.#outputs.addLong(createReadStream(outputFile))
-    for (const { path, at, mode, mtimeMs } of arrivedFiles) {
-      if (placed.has(at)) continue
-      // Not every file system has modes, or takes a time.
-      await chmod(at, mode).catch(() => {})
-      if (mtimeMs !== undefined) await utimes(at, mtimeMs / 1000, mtimeMs / 1000).catch(() => {})
-      // A failed piece's files may be incomplete, so they go to `failed/`.
-      placed.set(at, await this.#results.place({ piece, owner }, exit === 0 ? 'files' : 'failed', path, at))
-    }
-    if (exit !== 0) await this.#recordFailure({ piece, owner }, exit, log)
+    // Not every file system has modes.
+    for (const { at, mode } of arrivedFiles) await chmod(at, mode).catch(() => {})
+    // A failed piece's files may be incomplete.
+    const topDir = exit === 0 ? 'files' : 'failed'
+    const files = arrivedFiles.map(({ path, at, mtimeMs }): Arrival => ({ piece, owner, topDir, path, at, mtimeMs }))
+    const log = exit === 0 ? [] : [await this.#recordFailure({ piece, owner }, exit, answer.log)]
     if (outputFile !== undefined) await rm(outputFile, { force: true })
-    const outcome = { piece, exit, tookMs, tries, provider, offset, bytes, files: [...placed.values()] }
-    return exit === 0 && placed.size + folders.length === 0 ? outcome : { ...outcome, owner, hasSetup: answer.hasSetup }
+    const isOwner = exit !== 0 || files.length + folders.length > 0
+    return {
+      outcome: { piece, exit, tookMs, tries, provider, offset, bytes, ...(isOwner && { owner, hasSetup }) },
+      files,
+      log
+    }
   }
 
-  async #recordFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {
-    const file = join(this.arriving, `log-${owner}`)
+  /** @returns the piece's log */
+  async #recordFailure({ piece, owner }: Owner, exit: number, log: string): Promise<Arrival> {
+    const at = join(this.arriving, `log-${owner}`)
     await makeFolder(this.arriving)
-    await writeFile(file, log)
-    await this.#results.placeLog({ piece, owner }, file)
-    if (this.failures.length >= MAX_FAILURES) return
+    await writeFile(at, log)
     const detail = failureReasonIn(log.trimEnd().split('\n')) ?? (exit === SIGKILL_EXIT_CODE ? OOM_REASON : '')
     const reason = `exit code ${exit}${detail === '' ? '' : `: ${detail}`}`
-    this.failures.push({ piece: piece + 1, input: this.#list.nameOf(piece), reason })
+    if (this.failures.length < MAX_FAILURES)
+      this.failures.push({ piece: piece + 1, input: this.#list.nameOf(piece), reason })
+    return { piece, owner: logOwner(owner), topDir: 'failed', at }
   }
 }
 

@@ -2,9 +2,11 @@
  * The directories of a map's results. Many pieces may write into one, so they belong to none: they are created, and get
  * their times, once all files are in place.
  */
-import { mkdir, rmdir, utimes } from 'node:fs/promises'
+import { realpath, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { makeFolder } from '../../../core/disk/folder.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { writeTree } from '../../../files/tree/writer.ts'
 import { Journal } from '../../base/journal.ts'
 import type { WrittenFolder } from '../workers/answers.ts'
 
@@ -41,11 +43,11 @@ export class PieceFolders {
 
   async create(): Promise<void> {
     const times = newestTimes(this.#rows())
-    // A file of another piece may have taken the name.
-    for (const path of times.keys())
-      await mkdir(join(this.#root, path), { recursive: true }).catch(() => times.delete(path))
-    // Not every file system takes a time.
-    for (const [path, ms] of times) await utimes(join(this.#root, path), ms / 1000, ms / 1000).catch(() => {})
+    if (times.size === 0) return
+    await makeFolder(this.#root)
+    const root = await realpath(this.#root)
+    // Errors are no loss: a file of another piece may have taken the name.
+    await writeTree([...times].map(([path, mtimeMs]) => ({ type: 'folder', path: join(root, path), mtimeMs })))
   }
 
   #rows(): Row[] {

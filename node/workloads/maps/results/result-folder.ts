@@ -1,8 +1,10 @@
 /** A map's result directory. Moves the pieces' files into it, and removes those that a fresh run would not produce. */
 import { existsSync, globSync, statSync } from 'node:fs'
-import { open, readdir, rename } from 'node:fs/promises'
+import { open, readdir, realpath, rename } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
+import { hasLinkAbove, statOf } from '../../../files/tree/disk.ts'
+import { writeTree } from '../../../files/tree/writer.ts'
 import { WorkloadError } from '../../base/errors.ts'
 import type { MapSetup } from '../setup.ts'
 import { filesInJournal } from './outcomes.ts'
@@ -21,6 +23,19 @@ export interface Owner {
   piece: number
   owner: string
 }
+
+/** A file on its way from the temporary path `at` into the directory. */
+export interface Arrival extends Owner, Pick<WrittenFile, 'keep'> {
+  at: string
+  topDir: 'files' | 'failed'
+  /** Its name in the piece. A failed piece's log has none. */
+  path?: string
+  mtimeMs?: number | undefined
+  /** Its name in the directory, once it is there. */
+  name?: string
+}
+
+class NameTakenError extends Error {}
 
 /** Whether a result directory is in Swarm's default location. */
 export function isDefaultFolder(folder: string): boolean {
@@ -57,7 +72,7 @@ export class ResultFolder {
   /** The file names of each result, keyed by its ID. */
   readonly #names = new Map<string, string[]>()
   /** Files that are being renamed, keyed by their temporary path (`at`). */
-  readonly #moving = new Map<string, Owner & { path: string; at: string; keep: 'once' | 'always' | undefined }>()
+  readonly #moving = new Map<string, Arrival>()
   readonly #conflictingFiles = new Set<string>()
   /** A file name that several pieces wrote. The file looks like a combined result, but is only the first piece's. */
   #contestedName: string | undefined
@@ -153,16 +168,35 @@ export class ResultFolder {
     await written.save()
   }
 
-  /** Moves a piece's file into the directory. If its name is taken, it goes into a `piece-N` subdirectory. */
-  async place({ piece, owner }: Owner, topDir: 'files' | 'failed', path: string, from: string): Promise<string> {
-    // Create this first: if it fails, every candidate name would fail too.
-    await makeFolder(this.written.pathOf(topDir))
-    return await this.#move(namesFor(piece, topDir, path), { owner, path }, from)
-  }
-
-  async placeLog({ piece, owner }: Owner, from: string): Promise<void> {
-    await makeFolder(this.written.pathOf('failed'))
-    await this.#move(logNamesFor(piece), { owner: logOwner(owner) }, from)
+  /**
+   * Moves files into the directory, where they survive a power cut. One whose name is taken goes into a `piece-N`
+   * subdirectory. After an error, another call resumes.
+   */
+  async place(files: readonly Arrival[]): Promise<void> {
+    const { written } = this
+    const realDirs = new Map<string, string>()
+    for (const topDir of new Set(files.map((file) => file.topDir))) {
+      // Create this first: if it fails, every candidate name would fail too.
+      await makeFolder(written.pathOf(topDir))
+      realDirs.set(topDir, await realpath(written.pathOf(topDir)))
+    }
+    // Of the files that want the same name, the first gets it, and the others wait for the next round.
+    for (let left = files; (left = left.filter(({ name }) => name === undefined)).length > 0; ) {
+      const writes = left.map((file) => {
+        const target = this.#freeName(file, realDirs.get(file.topDir) ?? '')
+        return { ...target, type: 'move' as const, from: file.at, mtimeMs: file.mtimeMs, file }
+      })
+      const makeWay = async ({ name, file: { owner, path, keep, at } }: (typeof writes)[number]): Promise<void> => {
+        if (written.isTaken(name)) throw new NameTakenError()
+        written.recordOnDisk(name, { owner, keep, ...(path !== undefined && { path }) }, at)
+      }
+      const errors = await writeTree(writes, { makeWay }).finally(() => {
+        for (const { name, file } of writes)
+          if (statOf(file.at) === undefined && written.files.get(name)?.owner === file.owner)
+            this.#add(file.owner, (file.name = name))
+      })
+      for (const error of errors.values()) if (!(error instanceof NameTakenError)) throw error
+    }
   }
 
   /**
@@ -190,6 +224,7 @@ export class ResultFolder {
         continue
       const moving = {
         ...file,
+        topDir: 'files' as const,
         at: join(tempDir, `moving-${this.#moving.size}-${at}`),
         keep: written.files.get(name)?.keep
       }
@@ -201,29 +236,24 @@ export class ResultFolder {
       )
       await written.forget(name)
     }
-    for (const [key, { piece, at, ...details }] of this.#moving) {
-      await this.#move(namesFor(piece, 'files', details.path), details, at)
-      this.#moving.delete(key)
-    }
+    await this.place([...this.#moving.values()])
+    this.#moving.clear()
   }
 
-  async #move(names: Iterable<string>, details: Omit<WrittenFile, 'stamp'> & { owner: string }, from: string) {
+  /** @param realDir the real path of the file's `topDir` */
+  #freeName(file: Arrival, realDir: string): { name: string; path: string } {
     const { written } = this
-    for (const name of names) {
+    for (const candidate of namesFor(file)) {
+      const [name, path] = [join(file.topDir, candidate), join(realDir, candidate)]
       if (written.isTaken(name)) {
-        if (!written.files.has(name) && this.#conflictingFiles.size < MAX_WARNINGS && isFile(written.pathOf(name)))
+        if (!written.files.has(name) && this.#conflictingFiles.size < MAX_WARNINGS && isFile(path))
           this.#conflictingFiles.add(name)
         continue
       }
-      // The user deleted another piece's file while the map was running. That piece still owns the name.
-      if ((written.files.get(name)?.owner ?? details.owner) !== details.owner) continue
-      await makeFolder(dirname(written.pathOf(name)))
-      written.recordOnDisk(name, details, from)
-      await rename(from, written.pathOf(name))
-      this.#add(details.owner, name)
-      return name
+      // If the user deleted another piece's file while the map was running, that piece still owns the name.
+      if ((written.files.get(name)?.owner ?? file.owner) === file.owner && !hasLinkAbove(path)) return { name, path }
     }
-    throw new Error(`${from} has no place in ${this.#folder}`)
+    throw new Error(`${file.at} has no place in ${this.#folder}`)
   }
 
   #add(owner: string, name: string): void {
@@ -246,19 +276,15 @@ function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile()
 }
 
-function logOwner(owner: string): string {
+export function logOwner(owner: string): string {
   return `${owner} log`
 }
 
 /** Yields candidate names without end, because other pieces may have written into this piece's subdirectory too. */
-function* namesFor(piece: number, topDir: string, path: string): Generator<string> {
-  const pieceDir = `piece-${piece + 1}`
-  if (topDir === 'files') yield join(topDir, path)
-  yield join(topDir, pieceDir, path)
-  for (let next = 2; ; next++) yield join(topDir, `${pieceDir}-${next}`, path)
-}
-
-function* logNamesFor(piece: number): Generator<string> {
-  yield join('failed', `piece-${piece + 1}.log`)
-  for (let next = 2; ; next++) yield join('failed', `piece-${piece + 1}-${next}.log`)
+function* namesFor({ piece, topDir, path }: Arrival): Generator<string> {
+  if (topDir === 'files' && path !== undefined) yield path
+  for (let next = 1; ; next++) {
+    const own = `piece-${piece + 1}${next === 1 ? '' : `-${next}`}`
+    yield path === undefined ? `${own}.log` : join(own, path)
+  }
 }
