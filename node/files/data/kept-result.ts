@@ -12,9 +12,6 @@ import type { BlobSource } from '../blob/source.ts'
 import { checkPaths } from './scan.ts'
 import { createTree, ifSupported } from './set-tree.ts'
 
-/** The maximum length of an entry in `leftOut`. */
-const MAX_NOTE_LENGTH = 1000
-
 const COUNT = z.int().min(0)
 const KEPT_RESULT_SCHEMA = z.object({
   /** Identifies the manifest. Anyone who knows its digest may fetch the files from the provider. */
@@ -24,9 +21,7 @@ const KEPT_RESULT_SCHEMA = z.object({
   /** The expiry time, in epoch ms. */
   untilAt: COUNT,
   /** The provider's network addresses. */
-  addrs: z.array(z.string().max(512)).max(64),
-  /** Warnings about entries that the manifest lacks. Only the record of a result that 0.8.0 kept has them. */
-  leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
+  addrs: z.array(z.string().max(512)).max(64)
 })
 export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>
 

@@ -4,6 +4,7 @@ import { wakeDeputies } from './deputies.ts'
 import { convertHistory } from './history.ts'
 import { convertJournal } from './journal.ts'
 import type { Migration, Step } from './migration.ts'
+import { convertOutputs } from './outputs.ts'
 import { convertTokens } from './peers.ts'
 import { indexReceipts } from './receipts.ts'
 import { convertKeptResults, removeUnmarkedLogins } from './workloads-caches.ts'
@@ -17,6 +18,7 @@ const MIGRATIONS: ReadonlyArray<{ version: number; steps: readonly Step[] }> = [
       indexReceipts,
       convertJournal,
       convertHistory,
+      convertOutputs,
       completeTrail,
       convertTokens,
       convertWorkloads,

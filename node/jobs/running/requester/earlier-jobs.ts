@@ -36,11 +36,6 @@ export interface EarlierJobsOptions {
   isDeletionPending?: (job: JobId) => boolean
 }
 
-/** Warns about what is missing from earlier jobs' results that 0.8.0 has kept on their providers. */
-export function omittedResultWarnings(data: readonly RequestedData[] = []): string[] {
-  return data.flatMap(({ name, kept }) => (kept?.leftOut ?? []).map((note) => `of the dataset ${name}: ${note}`))
-}
-
 export class EarlierJobs {
   readonly maps = new AwaitedMaps()
   readonly #options: EarlierJobsOptions

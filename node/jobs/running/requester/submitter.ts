@@ -16,7 +16,7 @@ import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
 import { settingToKeep } from '../../people/audience-rules.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
-import { type EarlierJobs, omittedResultWarnings } from './earlier-jobs.ts'
+import type { EarlierJobs } from './earlier-jobs.ts'
 import { withInPlace } from '../../fields/in-place.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
@@ -108,7 +108,6 @@ export class Submitter {
     const { node, earlier, beforeOffer } = this.#options
     const { ownVolumes, measured, files, library, stopping } = this.#parts
     const submission = await earlier.withResults(await withArrivedResults(node, requested))
-    const missingDataWarnings = omittedResultWarnings(submission.data)
     const packed = await packJob(submission, { ...this.#submitOptions(), id }, signal)
     const spec = { ...packed.spec, ...(await ownVolumes.additionsTo(packed.spec)) }
     // Benchmark matching providers. Skipped if the job is restricted to certain providers, since the lookup would
@@ -120,11 +119,7 @@ export class Submitter {
     // Named datasets can restrict a job's providers. Those rules changed during packing and have not been applied to
     // this job, so start over.
     if (files.get(id.job)?.origin?.checkedWith !== library.version) return await this.#pack(requested, id, signal)
-    return {
-      ...packed,
-      spec,
-      archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...missingDataWarnings] }
-    }
+    return { ...packed, spec }
   }
 
   /** Validates a deferred job as far as possible, and stores a snapshot of it. */

@@ -113,11 +113,8 @@ async function unpackCopy(
         const fetch = async (partial: string): Promise<void> => {
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
         }
-        const leftBehind = [(kept.leftOut ?? []).map((note) => `the metadata of ${note}`), row.leftBehind ?? []]
-          .flat()
-          .join('; ')
         return await fillNewFolder(...destination, fetch).then(
-          ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
+          ({ folder }) => ({ ...row, folder }),
           async (error: Error) => ({
             ...row,
             missing: true,
