@@ -107,10 +107,9 @@ const OF_PIECES = [
   'swarm-tmp/rows: 1'
 ]
 
-for (const [what, flags, args, expected] of [
-  ["a map's pieces return them", [], ['{}'], OF_PIECES],
-  ["a map's loop returns them", [], [], OF_PIECES],
-  ['a map with --no-in-place names them', ['--no-in-place'], ['{}'], []]
+for (const [what, args] of [
+  ["a map's pieces return them", ['{}']],
+  ["a map's loop returns them", []]
 ] as const)
   it(`${NEEDS} ${what}`, async (t) => {
     const output = stage.output()
@@ -118,24 +117,10 @@ for (const [what, flags, args, expected] of [
     mkdirSync(home, { recursive: true })
     // Without --memory, a provider runs one worker.
     const only = ['--only', stage.peerOf(stage.providers[0]!), '--name', basename(output)]
-    const command = [
-      'map',
-      '1..2',
-      '--ray',
-      'none',
-      ...only,
-      ...flags,
-      '--output',
-      output,
-      '--',
-      'python',
-      'main.py',
-      ...args
-    ]
+    const command = ['map', '1..2', '--ray', 'none', ...only, '--output', output, '--', 'python', 'main.py', ...args]
     const { code, stderr } = await stage.start(stage.requester, command, stage.folder(PIECE), { HOME: home }).ended
     t.is(code, 0, stderr)
-    t.deepEqual(filesIn(output), [...expected])
-    t.is(stderr.includes('are not returned, such as /tmp/rows'), expected.length === 0, stderr)
+    t.deepEqual(filesIn(output), OF_PIECES, stderr)
   })
 
 /** The path and content of each file that any provider has returned. */

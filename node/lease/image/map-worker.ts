@@ -16,7 +16,8 @@ export function markedAsWorker([python = '', ...args]: readonly string[]): strin
 }
 
 export function isMapWorker(command: readonly string[]): boolean {
-  return WORKER_FLAG.every((word, at) => command[at + 1] === word)
+  // Only a worker in an image is marked.
+  return WORKER_FLAG.every((word, at) => command[at + 1] === word) || /(^|\/)_swarm_map\.py$/.test(command[1] ?? '')
 }
 
 /** The program and the variables with which a worker starts. */

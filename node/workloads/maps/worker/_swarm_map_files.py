@@ -253,7 +253,7 @@ class Workspace:
         if not (self._returns_outside or self._has_named_outside) and (file := next(self._in_home_and_tmp(), None)):
             self._has_named_outside = True
             area, _, name = file.name.partition("/")
-            warnings.append(f"with --no-in-place, files in ~ and /tmp are not returned, such as {outside.LABELS[area]}/{name}")
+            warnings.append(f"files in ~ and /tmp return only if the map runs in place, such as {outside.LABELS[area]}/{name}")
 
     def _outside_folders(self) -> Collection[str]:
         return self._places.folders.values() if self._places and self._returns_outside else ()
