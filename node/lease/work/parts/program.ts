@@ -191,7 +191,9 @@ export class LeaseProgram {
     const { network, effect } = this.#options
     // A proxy cannot reach the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])
-    return withDirectHosts(withHub(env, effect.egress === 'internet'), hosts)
+    const hasInternet = effect.egress === 'internet'
+    // The `uv` wrapper reads it.
+    return withDirectHosts(withHub(hasInternet ? { ...env, SWARM_HAS_INTERNET: '1' } : env, hasInternet), hosts)
   }
 
   /**
