@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { chmodSync, cpSync } from 'node:fs'
+import { appendFileSync, chmodSync, cpSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { projectFolder } from '../lease/environment/project/_project.ts'
@@ -7,7 +7,7 @@ import { indexVariables, PACKAGE_INDEX_URL } from '../lease/sandbox/index-variab
 import { JOB_API_URL } from '../lease/sandbox/spec.ts'
 
 const DIGEST = '0123456789abcdef'.repeat(4)
-const CHANGED = 'from _swarm_files.changes import changed; print([path for path, _ in changed()])'
+const CHANGED = 'from _swarm_files.changes import changed; print([path for path, _ in changed(onerror=print)])'
 
 function lockOf(registry: string, folder: string): string {
   return `[[package]]
@@ -22,7 +22,7 @@ wheels = [
 `
 }
 
-test("uv in a job gets the lock's files from the provider's index, and that lock is no result", (t) => {
+test("uv in a job gets the lock's files from the provider's index, and that lock is no result, but lost if it has other packages", (t) => {
   const lock = lockOf('https://pypi.org/simple', 'https://files.pythonhosted.org/packages/ab/cd/ef')
   const root = projectFolder(t, {
     'env/bin/uv': '#!/bin/sh\ncat ../uv.lock',
@@ -39,5 +39,8 @@ test("uv in a job gets the lock's files from the provider's index, and that lock
     }).toString()
   t.is(uv({}), lock)
   t.is(uv(indexVariables()), lockOf(PACKAGE_INDEX_URL, `${JOB_API_URL}/pypi/files/tiny-dep/${DIGEST.slice(0, 16)}`))
-  t.notRegex(execFileSync('python3', ['-B', '-c', CHANGED], { env }).toString(), /uv\.lock/)
+  const changed = (): string => execFileSync('python3', ['-B', '-c', CHANGED], { env }).toString()
+  t.notRegex(changed(), /uv\.lock/)
+  appendFileSync(join(root, 'work/uv.lock'), '\n[[package]]\nname = "other"\nversion = "1"\n')
+  t.regex(changed(), /run `uv lock` on your machine: 'uv\.lock'\n(?!.*uv\.lock)/)
 })

@@ -22,6 +22,7 @@ _CACHES = (".cache", ".ipynb_checkpoints")
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
 _GIT_INDEX = ".git/index"
 _PACKAGE_INDEX = b"http://127.0.0.1:20080/pypi/"
+_LOCK_CHANGED = "uv locked other packages, from the provider's index; run `uv lock` on your machine"
 
 
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, has_caches=False):
@@ -29,8 +30,9 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
 
     It leaves out mounts, build products, sockets and deletions, folders, and files that have only got another mode.
     It enters no folder that `is_generated`, and with `has_caches`, as for a home, none that `is_cache`.
-    `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
-    of what differs from `sent`, except for deletions. Paths for which `is_skipped` is true are not looked at.
+    `onerror` gets the `OSError` of each folder that cannot be read, and of a lock that is lost. `onskip` gets the path and
+    `lstat` of the rest of what differs from `sent`, except for deletions.
+    Paths for which `is_skipped` is true are not looked at.
     """
     is_layer = _has_layer(layer)
     stays = is_cache if has_caches else is_generated
@@ -67,7 +69,10 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 elif stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
                     if before is None or not _is_same(entry.path, info, os.path.join(sent, path), before):
                         is_git_noise = path == _GIT_INDEX and before is not None and _is_only_git_change(work, sent, layer)
-                        if not is_git_noise and not _is_providers_lock(entry):
+                        if _is_providers_lock(entry):
+                            if onerror is not None and before is not None and _pins(entry.path) != _pins(f"{sent}/{path}"):
+                                onerror(OSError(0, _LOCK_CHANGED, path))
+                        elif not is_git_noise:
                             yield path, info
                         continue
                 elif stat.S_ISCHR(info.st_mode):
@@ -130,6 +135,11 @@ def _is_providers_lock(entry):
         return False
     with open(entry.path, "rb") as lock:
         return _PACKAGE_INDEX in lock.read(1 << 20)
+
+
+def _pins(lock: str) -> "list[bytes]":
+    with open(lock, "rb") as lines:
+        return [line.strip() for line in lines if line.startswith((b"name = ", b"version = "))]
 
 
 def _is_only_git_change(work, sent, layer):
