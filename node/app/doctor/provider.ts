@@ -3,6 +3,7 @@ import { environmentOfNode, isCurrent, otherPythonWarning } from '../../lease/en
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { RAY_VERSION } from '../../lease/environment/versions.ts'
+import { coveredPythonProblem } from '../../machine/privileged/mounts/local-paths.ts'
 import { asRoot, SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { defineCheck, fail, type Finding, pass, warn } from './check.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -85,6 +86,8 @@ export const python = defineCheck('python-environment', 'Python with Ray', 'prov
       `the packages installed with Ray do not match this version of Swarm, so jobs start more slowly`,
       SUGGESTED_COMMANDS.setup
     )
+  const covered = environment && coveredPythonProblem([environment.path, environment.basePrefix])
+  if (covered !== undefined && config.sandbox !== 'process') return warn(covered, SUGGESTED_COMMANDS.setup)
   const versionWarning =
     environment === undefined || config.python !== undefined ? undefined : otherPythonWarning(environment)
   if (versionWarning !== undefined) return warn(versionWarning, SUGGESTED_COMMANDS.setup)

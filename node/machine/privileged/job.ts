@@ -21,7 +21,7 @@ import { InputPipe } from './sandbox/input-pipe.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
-import { type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
+import { coveredPythonProblem, type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobActivity, readActivity } from './host/activity.ts'
@@ -199,13 +199,10 @@ export class Job {
     if (replaced.some((path) => path.split('/').includes('..')))
       throw new PrivilegedError('bad-argument', 'a replaced path leads out of the venv')
     if (layer !== undefined) await this.attach(layer.path, '/layer')
-    await this.#attachOnce('/env', async ({ init, spec: { venv } }) => {
+    await this.#attachOnce('/env', async ({ init, spec: { venv, readOnly } }) => {
       if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
-      if (venv.startsWith('/work/'))
-        throw new PrivilegedError(
-          'attach-failed',
-          "the provider's Python is below /work, which jobs cover; its owner must run `swarm setup` with XDG_DATA_HOME elsewhere"
-        )
+      const problem = coveredPythonProblem(readOnly)
+      if (problem !== undefined) throw new PrivilegedError('attach-failed', problem)
       using openPaths = this.#openPaths()
       const sources = [
         openPaths.directory('venv', venv),

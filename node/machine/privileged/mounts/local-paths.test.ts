@@ -1,5 +1,5 @@
 import test from 'ava'
-import { localMountsProblem } from './local-paths.ts'
+import { coveredPythonProblem, localMountsProblem } from './local-paths.ts'
 
 test('a job can have the usual places of projects and home directories', (t) => {
   for (const [project, home] of [
@@ -39,4 +39,10 @@ test('the project cannot hide the home directory', (t) => {
   t.is(localMountsProblem({ project: '/home/ann', home: '/home/ann' }), 'the project /home/ann is the home directory')
   t.is(localMountsProblem({ project: '/home', home: '/home/ann' }), 'the project /home contains the home directory')
   t.is(localMountsProblem({ project: '/home/ann' }), undefined)
+})
+
+test("a provider's venv or Python below /work is named as the problem, with the way to move it", (t) => {
+  for (const paths of [['/work/ann/venv'], ['/work/ann/python', '/home/ann/venv']])
+    t.regex(coveredPythonProblem(paths) ?? '', /Python is below \/work.*`swarm setup` with XDG_DATA_HOME/)
+  t.is(coveredPythonProblem(['/workspace/python', '/home/ann/work/venv']), undefined)
 })

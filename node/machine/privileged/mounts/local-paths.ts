@@ -57,3 +57,12 @@ function pathProblem(label: string, path: string): string | undefined {
   const tree = RESERVED_PARENTS.includes(path) ? path : RESERVED_TREES.find((each) => isWithin(path, each))
   return tree && inUse(label, path, tree)
 }
+
+/** A job's files cover `/work`, so it cannot use a venv there, or the Python behind one. */
+export function coveredPythonProblem(hostPaths: readonly string[]): string | undefined {
+  const covered = hostPaths.find((path) => path.startsWith(`${WORK}/`))
+  return (
+    covered &&
+    `the provider's Python is below ${WORK}, which jobs cover; its owner must run \`swarm setup\` with XDG_DATA_HOME and SWARM_PYTHON elsewhere`
+  )
+}
