@@ -62,6 +62,8 @@ const Terms = z.object({
    * The versions in the user's local environment, keyed by name. They are preferred where the requirements allow them.
    */
   preferred: z.record(z.string().regex(/^[a-z0-9][a-z0-9-]*$/), z.string().regex(/^\d[\w.!]*$/)).optional(),
+  /** The user's Python if providers lack it, and the project's packages that came as wheels for only that version. */
+  oldPython: z.object({ version: z.string().regex(/^\d\.\d+$/), compiled: Names }).optional(),
   /** Whether to install exactly these lines, ignoring their dependencies. */
   isExact: z.boolean().optional(),
   /**

@@ -126,6 +126,11 @@ export class SourceBuilder {
     this.#sandbox = sandbox
   }
 
+  /** Keeps uv from building these packages, even for their metadata. */
+  keepToWheels(names: readonly string[]): void {
+    for (const name of names) this.#wheelsOnly.add(name)
+  }
+
   /** Adds the packages that were uploaded with the job to every resolution. */
   async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
     if (supplied.length > 0) this.#place = await this.#sandbox.projectPlace?.()

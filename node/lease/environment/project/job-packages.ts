@@ -99,7 +99,7 @@ export function mayHaveOtherVersions(file: ProjectFile, needs: ProgramNeeds): bo
 }
 
 /** @throws LayerError requirements */
-export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds): JobPackages {
+export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds, oldPython?: Terms['oldPython']): JobPackages {
   const conflictingNames = importsConflictingWithBase(file, needs)
   const unlisted = [...conflictingNames].filter((name) => !file.packages.some((each) => each.name === name))
   const declared = [...file.packages, ...unlisted.map((name): DeclaredPackage => ({ name, line: name }))].flatMap(
@@ -199,6 +199,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
     ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicitIndexUrls.length === 0 ? {} : { explicit: explicitIndexUrls.map(indexId) }),
     ...(file.preferred === undefined ? {} : { preferred: file.preferred }),
+    ...(oldPython === undefined ? {} : { oldPython }),
     ...(file.isLocked === true ? { isLocked: true } : {}),
     ...(file.isExact === true ? { isExact: true } : {}),
     ...(supplied.size > 0 || included.some(({ indexes }) => indexes?.isFetched)

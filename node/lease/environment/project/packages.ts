@@ -390,7 +390,11 @@ async function allPackages(
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
   if (needsFetch) all = await (await import('./supplier.ts')).supplyPackages(all, dir, { env, without, root })
   const { jobPackages } = await import('./job-packages.ts')
-  const { text, count, leftOut, sent } = jobPackages(all, dir, needs)
+  const { environment } = options
+  const isDeclared = from !== '' && from !== environment?.label
+  const oldPython =
+    isDeclared && environment ? (await import('./local/use.ts')).oldPythonOf(all, environment, dir) : undefined
+  const { text, count, leftOut, sent } = jobPackages(all, dir, needs, oldPython)
   const pypiFile =
     options.isAllLocal === true ? (await import('./local/packages.ts')).withPypiTorch(all, options.added) : undefined
   const found = {
@@ -413,10 +417,7 @@ async function allPackages(
     downloadBytes: hasDownloadSizes ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,
     chosen: unlessEmpty(file.chosen),
     alsoFrom: unlessEmpty(alsoFrom),
-    python:
-      from === '' || from === options.environment?.label
-        ? undefined
-        : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python)
+    python: isDeclared ? ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(path))) ?? file.python) : undefined
   })
   return { ...found, packages: { from: first, text, count, ...details } }
 }

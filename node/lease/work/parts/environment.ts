@@ -7,7 +7,7 @@
 import { once } from 'node:events'
 import { readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { needsOtherRay } from '../../../../protocol/fit/features.ts'
+import { isStrict, needsOtherRay } from '../../../../protocol/fit/features.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { RequirementsFile } from '../../environment/layers/package-locks.ts'
@@ -19,6 +19,7 @@ import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import { type Resolution, type ResolutionCache, splitLock } from '../../environment/packages/source-builder.ts'
 import { projectDigest, optionalRequirementsIn } from '../../environment/packages/optional-requirements.ts'
+import { requireWheels } from '../../environment/packages/old-python.ts'
 import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -322,7 +323,7 @@ export class LeaseEnvironment {
     lead: PeerId | undefined
   ): Promise<FoundLock & { text: string; isForeign: boolean }> {
     const { locks } = layers
-    const { self, signal, timeStep } = this.#options
+    const { self, effect, info, signal, timeStep } = this.#options
     const digest = this.#packagesId(requirements)
     const { architectures = [] } = this.#options.info() ?? {}
     const recent = lead === self ? await locks.recent(digest, architectures) : undefined
@@ -352,7 +353,11 @@ export class LeaseEnvironment {
       if (builder === undefined) return { lock: await locks.find(file, this.#emit, signal) }
       const cached = await this.#options.buildCache?.resolution()
       if (cached !== undefined) return cached
-      const resolved = await locks.findOrBuild(file, builder, this.#emit, signal)
+      const oldPython = isStrict(info() ?? {}) ? optionalRequirementsIn(text)?.oldPython : undefined
+      builder.keepToWheels(oldPython?.compiled ?? [])
+      const resolving = locks.findOrBuild(file, builder, this.#emit, signal)
+      const python = effect.python ?? info()?.versions?.python ?? ''
+      const resolved = await (oldPython === undefined ? resolving : requireWheels(resolving, oldPython, python))
       if (resolved.isUntried) return resolved
       // Lets bids list the environment. Like another member's lock, it is never reused as this host's own resolution.
       if (await this.#cacheResolution(resolved, text))

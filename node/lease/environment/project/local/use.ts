@@ -1,7 +1,9 @@
 /** Decides how much of the local environment a job gets. */
 import { LayerError, LayerErrorCode } from '../../errors.ts'
+import type { Terms } from '../../packages/optional-requirements.ts'
 import { isSupportedRay } from '../../packages/ray/declared-ray.ts'
 import { rulesOut } from '../../packages/version-ranges.ts'
+import { isSupportedPython } from '../../python.ts'
 import { constraintsAmong, extrasAndMarker, requirementName, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES, packageProvides } from '../program/python-modules.ts'
@@ -134,6 +136,21 @@ export async function withLocalVersions(
     }
   const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
   return await withUndeclared(choice, { ...request, all: otherDistributions, needs: imports })
+}
+
+/** Undefined unless providers lack the environment's Python, and the project uses wheels that fit only that version. */
+export function oldPythonOf(file: ProjectFile, environment: LocalEnvironment, dir: string): Terms['oldPython'] {
+  if (isSupportedPython(environment.python)) return undefined
+  const all = readDistributions(environment)
+  const lines = requirementLinesOf(file, all, dir)
+  const compiled = withDependencies(all, lines).filter(
+    ({ name, tags, origin }) =>
+      origin === undefined &&
+      // A wheel for plain `linux` was built on this machine, so the job has to build it too.
+      tags.some((tag) => /^cp\d+-cp\w+-(?!linux_)/.test(tag)) &&
+      !lines.some((each) => each.name === name && excludesInstalledVersion(each, all))
+  )
+  return compiled.length === 0 ? undefined : { version: environment.python, compiled: compiled.map(({ name }) => name) }
 }
 
 function skipOldEnvironment(file: ProjectFile, { environment: { label, python }, needs }: Request): LocalChoice {
