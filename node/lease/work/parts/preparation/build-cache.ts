@@ -52,15 +52,18 @@ export class BuildCache implements ResolutionCache, WheelCache {
   }
 
   async resolution(): Promise<Resolution | undefined> {
-    return await this.#withEntry('resolution', async (store, key) => {
+    const read = async (store: SetupResults, key: string): Promise<Resolution | undefined> => {
       await using file = await store.open(key)
       return file && (JSON.parse(await file.readFile('utf8')) as Resolution)
-    })
+    }
+    return (await this.#withEntry('complete resolution', read)) ?? (await this.#withEntry('resolution', read))
   }
 
   async keepResolution(resolution: Resolution): Promise<void> {
     const bytes = Buffer.from(JSON.stringify(resolution))
-    await this.#withEntry('resolution', async (store, key) => await store.add(key, bytes.length, Readable.from(bytes)))
+    // The project's scripts differ only in which packages they can do without.
+    const what = resolution.changes.length === 0 ? 'complete resolution' : 'resolution'
+    await this.#withEntry(what, async (store, key) => await store.add(key, bytes.length, Readable.from(bytes)))
   }
 
   /**
@@ -144,7 +147,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
   }
 
   /**
-   * Runs `work` with the store and cache key for `what`, which is 'resolution' or the requirement lines of the wheels.
+   * Runs `work` with the store and cache key for `what`, which is a kind of resolution or the requirement lines of the wheels.
    * Returns undefined if caching is disabled for this job or the cache fails; the job then builds from source.
    */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
@@ -157,7 +160,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
       const namesJobFiles = (value: string): boolean =>
         JOB_FILE_PATH.test(value) || (project !== undefined && value.includes(project))
       if (variables.some(([, value]) => namesJobFiles(value))) return undefined
-      // A resolution depends on which packages the program needs.
+      // A resolution with changes depends on which packages the program needs.
       const packages = what === 'resolution' ? undefined : this.#projectDigest
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
       // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.

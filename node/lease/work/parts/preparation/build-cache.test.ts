@@ -1,0 +1,33 @@
+import test from 'ava'
+import { LayerIndex } from '../../../environment/layers/layer-index.ts'
+import { SetupResults } from '../../../environment/layers/setup-results.ts'
+import { projectFolder } from '../../../environment/project/_project.ts'
+import { BuildCache, type BuildCacheOptions } from './build-cache.ts'
+
+test("a project's scripts share a resolution, unless it has changed what they declare", async (t) => {
+  const dir = projectFolder(t, {})
+  await new LayerIndex(dir, '').open()
+  const setups = new SetupResults({ dir, maxBytes: 10_000 })
+  const cacheOf = (project: string, script: string): BuildCache => {
+    const cache = new BuildCache({
+      self: 'provider',
+      requester: 'ann',
+      root: '',
+      info: () => ({ requirements: { sha256: `${project} ${script}` } }),
+      effect: { units: [] },
+      signal: new AbortController().signal,
+      emit: (_: string, fields: object) => t.fail(JSON.stringify(fields)),
+      layers: { setups, indexAccess: () => ({ settings: async () => ({ env: {} }) }) },
+      program: { fetchEnv: async () => ({}), fields: async () => ({}) }
+    } as unknown as BuildCacheOptions)
+    cache.shareWheels(project)
+    return cache
+  }
+  for (const changes of [[], ['numpy']]) {
+    const project = `with ${changes.length} changes`
+    const resolution = { lock: project, changes }
+    await cacheOf(project, 'train').keepResolution(resolution)
+    t.deepEqual(await cacheOf(project, 'train').resolution(), resolution)
+    t.deepEqual(await cacheOf(project, 'evaluate').resolution(), changes.length === 0 ? resolution : undefined)
+  }
+})
