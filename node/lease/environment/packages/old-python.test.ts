@@ -24,7 +24,8 @@ test("a job names the project's packages that came as wheels for a Python that p
     const { packages } = await findProject(dir, ['python', 'a.py'], { environment: findEnvironment(dir, {}) })
     return optionalRequirementsIn(withOptionalRequirements('', packages!.text))?.oldPython
   }
-  for (const version of ['3.8', '3.10']) t.deepEqual(await oldPythonWith(version), { version, compiled: ['fast', 'faster'] })
+  for (const version of ['3.8', '3.10'])
+    t.deepEqual(await oldPythonWith(version), { version, compiled: ['fast', 'faster'] })
   t.is(await oldPythonWith('3.11'), undefined)
 })
 
@@ -42,7 +43,10 @@ test('the job stops if such a package would be built or replaced, or has no whee
       message: /^your Python is 3\.9, .* fast .* 3\.11\. List python=3\.9 [^\n]*$/
     })
     t.true(error.isFinal)
-    const [other, expected] = await Promise.allSettled([requireWheels(outcome('pure'), oldPython, '3.11'), outcome('pure')])
+    const [other, expected] = await Promise.allSettled([
+      requireWheels(outcome('pure'), oldPython, '3.11'),
+      outcome('pure')
+    ])
     t.deepEqual(other, expected)
   }
 })

@@ -99,7 +99,12 @@ export function mayHaveOtherVersions(file: ProjectFile, needs: ProgramNeeds): bo
 }
 
 /** @throws LayerError requirements */
-export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds, oldPython?: Terms['oldPython']): JobPackages {
+export function jobPackages(
+  file: ProjectFile,
+  dir: string,
+  needs: ProgramNeeds,
+  oldPython?: Terms['oldPython']
+): JobPackages {
   const conflictingNames = importsConflictingWithBase(file, needs)
   const unlisted = [...conflictingNames].filter((name) => !file.packages.some((each) => each.name === name))
   const declared = [...file.packages, ...unlisted.map((name): DeclaredPackage => ({ name, line: name }))].flatMap(

@@ -31,7 +31,7 @@ import { withProgress } from './reports.ts'
 
 export interface LeaseEnvironmentOptions
   extends Pick<LeaseContext, 'self' | 'name' | 'folder' | 'info' | 'sandbox' | 'signal' | 'emit' | 'timeStep'> {
-  effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay'>
+  effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay' | 'python'>
   /** Builds and caches the Python environments of jobs. Undefined if this host builds none. */
   layers: Layers | undefined
   /** The job's Python, whose environments replace `layers`. Undefined if it is the provider's own. */
