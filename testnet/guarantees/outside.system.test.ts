@@ -107,20 +107,21 @@ const OF_PIECES = [
   'swarm-tmp/rows: 1'
 ]
 
-for (const [what, args] of [
-  ["a map's pieces return them", ['{}']],
-  ["a map's loop returns them", []]
+for (const [what, flags, args, expected] of [
+  ["a map's pieces return them", [], ['{}'], OF_PIECES],
+  ["a map's loop returns them", [], [], OF_PIECES],
+  ['with --no-in-place a map returns none', ['--no-in-place'], ['{}'], []]
 ] as const)
   it(`${NEEDS} ${what}`, async (t) => {
     const output = stage.output()
     const home = stage.output()
     mkdirSync(home, { recursive: true })
     // Without --memory, a provider runs one worker.
-    const only = ['--only', stage.peerOf(stage.providers[0]!), '--name', basename(output)]
+    const only = ['--only', stage.peerOf(stage.providers[0]!), '--name', basename(output), ...flags]
     const command = ['map', '1..2', '--ray', 'none', ...only, '--output', output, '--', 'python', 'main.py', ...args]
     const { code, stderr } = await stage.start(stage.requester, command, stage.folder(PIECE), { HOME: home }).ended
     t.is(code, 0, stderr)
-    t.deepEqual(filesIn(output), OF_PIECES, stderr)
+    t.deepEqual(filesIn(output), [...expected], stderr)
   })
 
 /** The path and content of each file that any provider has returned. */

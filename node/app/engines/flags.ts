@@ -4,6 +4,7 @@ import { type AsFlags, withDescriptions } from '../../jobs/fields/parts.ts'
 import {
   DEFAULT_MAX_TIME,
   FIELD_HEADINGS,
+  JOB_FIELDS,
   MACHINE_FIELDS,
   PROGRAM_FIELDS,
   SERVICE_FIELDS
@@ -45,7 +46,8 @@ export function addServeFlags<C extends Command>(serve: C): C {
     ...SERVICE_FIELDS,
     ...MACHINE_FIELDS,
     ...PROGRAM_FIELDS,
-    ...replicaFields
+    ...replicaFields,
+    inPlace: JOB_FIELDS.inPlace
   })
     .option(
       '--replace',

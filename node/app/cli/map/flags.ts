@@ -1,7 +1,7 @@
 /** The flags of `swarm map`, which are also accepted after the inputs. */
 import { Command } from 'commander'
 import { withDescriptions } from '../../../jobs/fields/parts.ts'
-import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
+import { FIELD_HEADINGS, JOB_FIELDS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { continueParsing } from '../../submit/after-file.ts'
@@ -28,7 +28,12 @@ export function addMapFlags<C extends Command>(map: C): C {
     by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it',
     grace: 'grace period for running pieces when their worker is stopped (default: 30s)'
   })
-  return addFlags(withPrivacyQuestion(map), { ...mapFields, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
+  return addFlags(withPrivacyQuestion(map), {
+    ...mapFields,
+    ...MACHINE_FIELDS,
+    ...PROGRAM_FIELDS,
+    inPlace: JOB_FIELDS.inPlace
+  })
     .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')
     .addOption(noDeputyOption())

@@ -46,6 +46,12 @@ function addingParser(flag: string, { add, standsAlone }: Field['kind']) {
   }
 }
 
+/** What the flags do that turn a field off. */
+const NEGATIONS: ReadonlyMap<string, string> = new Map([
+  ['strict', 'only report differences from the local run'],
+  ['inPlace', 'run at /work with a temporary $HOME, and leave the result in its directory']
+])
+
 /** Adds a flag for each field, under the heading of its topic. */
 export function addFlags<C extends Command>(command: C, fields: Readonly<Record<string, Field>>): C {
   const order = ({ topic = 'common' }: Field): number => Object.keys(FIELD_HEADINGS).indexOf(topic)
@@ -56,7 +62,9 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const option = new Option(flags, kind.repeat === 'adds' ? `${meaning}; can be repeated` : meaning)
     if (kind.repeat === 'adds') option.argParser(addingParser(flagLabel(name), kind))
     if (kind.repeat === 'only stricter') option.argParser(rejectRepeatedList(flagLabel(name), kind.isAsStrict))
-    const negation = name === 'strict' ? [new Option('--no-strict', 'only report differences from the local run')] : []
+    const negation = NEGATIONS.has(name)
+      ? [new Option(flagLabel(name).replace('--', '--no-'), NEGATIONS.get(name))]
+      : []
     for (const each of [option, ...negation])
       command.addOption(topic === undefined ? each : each.helpGroup(FIELD_HEADINGS[topic]))
   }
@@ -82,8 +90,6 @@ export function addRunFlags<C extends Command>(run: C): C {
   return addFlags(run, fields)
     .optionsGroup(FIELD_HEADINGS.multiNode)
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
-    .optionsGroup(FIELD_HEADINGS.results)
-    .option('--no-in-place', 'run at /work with a temporary $HOME, and leave the result in its directory')
     .optionsGroup(FIELD_HEADINGS.common)
     .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
     .option('--dry-run', 'show the plan without running anything')

@@ -21,7 +21,10 @@ import { inFolder } from '../../../jobs/fields/kinds.ts'
 /** Flags of `swarm tune`, which replace fields of the file. */
 export interface TuneFlags
   extends UnsetFlag,
-    Pick<RunFlags, 'noDeputy' | 'strict' | 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'> {
+    Pick<
+      RunFlags,
+      'noDeputy' | 'strict' | 'inPlace' | 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'
+    > {
   maxTrials?: string
   maxPrice?: string
   parallel?: string
@@ -58,12 +61,14 @@ export function studyBody(
   const parts = jobParts(jobWithoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), callerEnv)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
-  const { maxPrice, only, forget, strict, requirements, repository, gitHistory, include, shellEnv, unset } = flags
+  const { maxPrice, only, forget, strict, inPlace, requirements, repository, gitHistory, include, shellEnv, unset } =
+    flags
   const cliFlags = omitUndefined({
     maxPrice,
     only,
     forget,
     strict,
+    inPlace,
     requirements,
     repository,
     gitHistory,
