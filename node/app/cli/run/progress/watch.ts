@@ -77,8 +77,9 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const rawPrinter = (sink: Sink): LogPrinter =>
     sink.isTerminal ? logPrinter(sink, () => [], 'unlabelled') : programOutput(sink, output.err, hasRanks)
   const { stderr } = options
-  const merged =
-    options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, 'brief')
+  // The log of an earlier submission mixes stdout and stderr, so a file must not pass for the program's stdout.
+  const form = options.ownsJob === true || (output.err.isBrief === true && logSink.isTerminal) ? 'brief' : 'labelled'
+  const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
   const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(clearing(stderr)))
   // Piped output is a result, so a gap in it is a failure.
   const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
