@@ -41,7 +41,8 @@ it(`${NEEDS} a file that is rewritten twice a second is whole and recent after a
   await run.waitFor('stdout', /found '.*'|from the beginning|none of its files/)
   const [, step] = /found '(\d+) whole'/.exec(run.stdout) ?? []
   t.true(Number(step) >= 8, run.stdout)
-  t.regex(run.stdout + run.stderr, /swarm: the program resumes from its saved files: state\.txt/)
+  t.regex(run.stderr, /swarm: the program resumes from its saved files: state\.txt/)
+  t.notRegex(run.stdout, /swarm: /)
   await stage.swarm(requester, 'job', 'stop', job)
   await run.ended
 })

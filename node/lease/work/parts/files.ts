@@ -12,6 +12,7 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
+import { markAsStderr } from '../../../files/logs/log-marks.ts'
 import { LOST_NOTE } from '../../../files/transfer/result-notes.ts'
 import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { LeaseContext } from './context.ts'
@@ -43,6 +44,8 @@ export class LeaseFiles {
 
   /** Lines with which the log of the program begins. */
   readonly notes: string[] = []
+  /** Set if the log tells stderr from stdout, which the notes must then stay out of. */
+  marksNotes = false
 
   constructor(options: LeaseFilesOptions) {
     this.#options = options
@@ -158,7 +161,8 @@ export class LeaseFiles {
 
   /** Creates a log file before the program starts, so that the job cannot create it first. */
   async beginLog(file: string): Promise<void> {
-    await appendFile(file, this.notes.map((line) => `${line}\n`).join(''), { mode: 0o600 })
+    const text = Buffer.from(this.notes.map((line) => `${line}\n`).join(''))
+    await appendFile(file, this.marksNotes && text.length > 0 ? markAsStderr(text) : text, { mode: 0o600 })
     this.notes.length = 0
   }
 

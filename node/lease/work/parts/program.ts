@@ -175,7 +175,9 @@ export class LeaseProgram {
 
   #fetchAll(): Promise<Record<string, string>> {
     this.#env ??= this.#fetchEnvWithRetry().then((all) => {
-      for (const note of this.#withLibraryVariables(all).notes) this.#options.files.notes.push(NOTE + note)
+      const { files } = this.#options
+      files.marksNotes = decodeFields(all).marksStderr
+      for (const note of this.#withLibraryVariables(all).notes) files.notes.push(NOTE + note)
       return all
     })
     this.#env.catch(() => {})
