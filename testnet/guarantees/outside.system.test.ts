@@ -94,6 +94,11 @@ def work(word):
     if not download.exists(): download.write_text("once")
     (pathlib.Path.home() / f"model-{word}").write_text(word)
     pathlib.Path("/tmp/rows").write_text(word)
+    tried = pathlib.Path.home() / ".cache/tried"
+    if sys.argv[2:] and not tried.exists():
+        tried.parent.mkdir(exist_ok=True)
+        tried.touch()
+        sys.exit(1)
 if sys.argv[1:]: work(sys.argv[1])
 else:
     for piece in swarm.pieces(): work(piece.word); piece.done()
@@ -109,6 +114,7 @@ const OF_PIECES = [
 
 for (const [what, flags, args, expected] of [
   ["a map's pieces return them", [], ['{}'], OF_PIECES],
+  ["a map returns what only a piece's failed try wrote", [], ['{}', 'flaky'], undefined],
   ["a map's loop returns them", [], [], OF_PIECES],
   ['with --no-in-place a map returns none', ['--no-in-place'], ['{}'], []]
 ] as const)
@@ -121,7 +127,8 @@ for (const [what, flags, args, expected] of [
     const command = ['map', '1..2', '--ray', 'none', ...only, '--output', output, '--', 'python', 'main.py', ...args]
     const { code, stderr } = await stage.start(stage.requester, command, stage.folder(PIECE), { HOME: home }).ended
     t.is(code, 0, stderr)
-    t.deepEqual(filesIn(output), [...expected], stderr)
+    if (expected === undefined) t.true(filesIn(output).includes('swarm-home/download: once'), stderr)
+    else t.deepEqual(filesIn(output), [...expected], stderr)
   })
 
 /** The path and content of each file that any provider has returned. */

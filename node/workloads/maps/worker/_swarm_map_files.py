@@ -63,6 +63,7 @@ class Workspace:
         self._returns_outside = returns_outside
         # Files there stay, since programs keep their downloads in them. This has the ctime of those taken.
         self._outside: dict[str, int | None] = {}
+        self._last_outside: list[str] = []
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
@@ -127,6 +128,11 @@ class Workspace:
         is_first = not self._is_setup_in_results
         self._is_setup_in_results = True
         return is_first and bool(self._setup)
+
+    def note_failure(self) -> None:
+        """The results of the piece that was just collected are dropped, and its next try may not write those that stay."""
+        for path in self._last_outside:
+            self._outside[path] = None
 
     def release_setup(self) -> None:
         """The program has ended, and its next start must find the folders as they were sent."""
@@ -209,7 +215,8 @@ class Workspace:
                 if file.path not in open_logs and file.path not in self._setup:
                     self._reset(file.path)
             self._is_setup_returned = True
-        if any(file.path in self._outside for file in written):
+            self._last_outside = [file.path for file in written if file.path in self._outside]
+        if self._last_outside:
             # Or a quick edit by the next piece would not show.
             time.sleep(TICK_S)
         kept_changes = [file.path for file in written if self._in_image.get(file.path) is not None]

@@ -82,6 +82,8 @@ class Runner:
         warnings = turn.warnings[:3]
         result = {"exit": status, "bytes": size, **collected, "log": log if status else "", "warnings": warnings}
         result["setup"] = status == 0 and self._workspace.note_success()
+        if status != 0:
+            self._workspace.note_failure()
         # A loop that is still running may hold back results, which only `end` would show.
         return {**result, "loops": self._program is not None and self._program.loops}
 
