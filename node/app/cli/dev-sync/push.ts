@@ -37,7 +37,11 @@ export async function push(context: SyncContext): Promise<string[]> {
       (path) => !baseline.isAtVersion(path, tree.version(path)) && !tree.isOnlyIncluded(path)
     )
     const paths = [...new Set(differing)].toSorted()
-    for (const path of paths) tree.retimed.add(path).add(dirname(path))
+    for (const path of paths) tree.retimed.add(dirname(path))
+    // An edit gets the time of its arrival, or it could look older than what the session has built from the last version.
+    for (const path of paths)
+      if (baseline.isAtVersion(path, ABSENT_VERSION)) tree.retimed.add(path)
+      else tree.retimed.delete(path)
     const changedWhileReading = paths.length === 0 ? [] : await send(context, paths)
     await sendTimes(context)
     sent = [...sent, ...paths]
