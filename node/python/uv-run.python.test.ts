@@ -69,6 +69,8 @@ it("[needs uv] uv run uses the job's packages for the job's project, and fails i
     ['cd other && uv run python ../a.py', undefined],
     ['uv run other/c.py', undefined],
     ['uv run python -c "exit(3)"; echo $?', '3'],
+    ['/bin/rm uv.lock && uv run --extra sent a.py', '1'],
+    ['uv run --extra unsent a.py', undefined],
     ['test ! -e .venv', ''],
     ['uv run --with bee a.py', undefined]
   ]
