@@ -50,7 +50,7 @@ it(`${NEEDS} ~/.cache is kept on her own machine, and not on a stranger's`, asyn
   const project = stage.folder('')
   const system = '[build-system]\nrequires = []\nbuild-backend = "main"\nbackend-path = ["."]\n'
   writeFileSync(join(project, 'pyproject.toml'), `[project]\nname = "mine"\nversion = "1"\n${system}`)
-  t.regex(await own('-C', project), /runs=3/)
+  t.regex(await own('--no-strict', '-C', project), /runs=3/)
   t.regex(await own('--volume', 'none'), /runs=1/)
   t.regex((await run([], script)).stdout, /runs=1/)
   t.deepEqual(await copiesOf('home-cache'), [])
