@@ -43,15 +43,15 @@ export class SetFolder {
     const { folder, staging, signal } = this.#options
     // Start the gate first, because it takes a moment.
     const gateStarting = blob.have.isFull ? undefined : this.#options.gate()
-    const hasLinks = await this.#link(blob)
-    const gate = hasLinks ? await gateStarting : undefined
+    const linked = await this.#link(blob)
+    const gate = linked && (await gateStarting)
     const blockedFiles = new Set<number>()
     if (gate === undefined) await allFilesComplete
     else {
-      for (const file of blob.sealed.files.keys()) if (!blob.hasFile(file)) blockedFiles.add(file)
+      for (const file of linked ?? []) if (!blob.hasFile(file)) blockedFiles.add(file)
       await gate.hold([...blockedFiles].map((file) => blob.filePath(file)))
     }
-    if (!hasLinks)
+    if (linked === undefined)
       await this.#populate(blob, async (file, to) => {
         await blob.linkFile(file, to)
         blob.setAttributes(file, to)
@@ -90,13 +90,20 @@ export class SetFolder {
     await writeFile(join(this.#options.folder, COMPLETE_MARK), '', { mode: 0o644 })
   }
 
-  /** Links all files from the cache. Resolves with false if the file system has no hard links. */
-  async #link(blob: CachedBlob): Promise<boolean> {
+  /**
+   * Links the files from the cache, and resolves with them. Those that a symlink stands for are not among them.
+   * Undefined if the file system has no hard links.
+   */
+  async #link(blob: CachedBlob): Promise<number[] | undefined> {
+    const linked: number[] = []
     try {
-      await this.#populate(blob, (file, to) => blob.linkEarly(file, to))
-      return true
+      await this.#populate(blob, (file, to) => {
+        blob.linkEarly(file, to)
+        linked.push(file)
+      })
+      return linked
     } catch (error) {
-      if (isLinkUnsupported(error)) return false
+      if (isLinkUnsupported(error)) return undefined
       throw error
     }
   }

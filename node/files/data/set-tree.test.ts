@@ -1,7 +1,9 @@
 /** A dataset arrives as the directory that was sent. */
 import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import { contentDigestOf, encodeBlobManifest, type ManifestEntry } from '../blob/manifest.ts'
 import { LocalSource } from '../blob/source.ts'
@@ -10,6 +12,7 @@ import { ArrivingSet } from './arriving-set.ts'
 import type { InPlaceSet } from './in-place.ts'
 import { fetchResult } from './kept-result.ts'
 import { checkPaths } from './scan.ts'
+import { SetFolder } from './set-folder.ts'
 import { createTree } from './set-tree.ts'
 
 const TREE = `
@@ -56,6 +59,17 @@ test('each version of a dataset has its own times and modes, although none is fe
   sh(dir, 'touch -d @1800000000.5 runs/900/model; chmod -x tool')
   const second = await arrive(t, await sets.hash(dir), cache)
   t.deepEqual([listing(first.folder), listing(second.folder), second.asked], [before, listing(dir), []])
+})
+
+test('a program waits only for files that exist, although none has arrived when links are made', async (t) => {
+  const [dir, cache, place] = await Promise.all([treeOf(t), cacheOf(t), scratch(t)])
+  const { sealed } = await (await library(t)).hash(dir)
+  const held: string[] = []
+  const gate = { hold: async (paths: Iterable<string>) => void held.push(...paths) } as FileGate
+  const { signal } = new AbortController()
+  const folder = new SetFolder({ folder: join(place, 'set'), staging: join(place, 's'), gate: async () => gate, signal })
+  await folder.show(await cache.hold(sealed, place), Promise.resolve())
+  t.deepEqual(held.map(existsSync), [true, true, true])
 })
 
 test('a result that stayed on its provider is downloaded as it was written', async (t) => {
