@@ -67,7 +67,12 @@ test('a program waits only for files that exist, although none has arrived when 
   const held: string[] = []
   const gate = { hold: async (paths: Iterable<string>) => void held.push(...paths) } as FileGate
   const { signal } = new AbortController()
-  const folder = new SetFolder({ folder: join(place, 'set'), staging: join(place, 's'), gate: async () => gate, signal })
+  const folder = new SetFolder({
+    folder: join(place, 'set'),
+    staging: join(place, 's'),
+    gate: async () => gate,
+    signal
+  })
   await folder.show(await cache.hold(sealed, place), Promise.resolve())
   t.deepEqual(held.map(existsSync), [true, true, true])
 })

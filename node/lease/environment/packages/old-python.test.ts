@@ -40,7 +40,8 @@ test('the job stops if such a package would be built or replaced, or has no whee
   ]
   for (const outcome of outcomes) {
     const error = await t.throwsAsync<LayerError>(requireWheels(outcome('fast'), oldPython, '3.11'), {
-      message: /^your Python is 3\.9, .* fast .* 3\.11\. List python=3\.9 [^\n]*$/
+      message:
+        /^your Python is 3\.9, .* fast .* 3\.11\. In an environment\.yml, list python=3\.9, and the packages under pip:/
     })
     t.true(error.isFinal)
     const [other, expected] = await Promise.allSettled([

@@ -27,7 +27,7 @@ export async function requireWheels(
     if (lacking.length === 0) return
     throw new LayerError(
       LayerErrorCode.sourceOnly,
-      `your Python is ${version}, providers run ${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}, and the project's ${lacking.join(', ')} cannot be had as wheels for ${jobPython}. List python=${version} and the packages in an environment.yml, and add --requirements environment.yml. --no-strict tries to build or replace them`,
+      `your Python is ${version}, providers run ${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}, and the project's ${lacking.join(', ')} cannot be had as wheels for ${jobPython}. In an environment.yml, list python=${version}, and the packages under pip:, and add --requirements environment.yml. --no-strict tries to build or replace them`,
       // The usual advice for failed packages does not help here.
       { reasonCode: ReasonCode.environment }
     )
