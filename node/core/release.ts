@@ -19,6 +19,8 @@ export function isOlderVersion(version: string, other: string): boolean {
   return (
     numbers !== undefined &&
     otherNumbers !== undefined &&
+    // Loading the collator would delay every command.
+    numbers !== otherNumbers &&
     numbers.localeCompare(otherNumbers, 'en', { numeric: true }) < 0
   )
 }
