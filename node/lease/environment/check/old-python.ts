@@ -5,8 +5,8 @@
 import { ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
-import type { Terms } from './optional-requirements.ts'
-import { type Resolution, splitLock } from './source-builder.ts'
+import type { Terms } from '../packages/optional-requirements.ts'
+import { type Resolution, splitLock } from '../packages/source-builder.ts'
 
 /** How uv names a package that it may not build. */
 const WITHOUT_WHEELS = /([a-z0-9][\w.-]*)\S* ha(?:s|ve) no (?:usable wheels|wheels with)/g

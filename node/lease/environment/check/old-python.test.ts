@@ -5,8 +5,8 @@ import { venvFiles } from '../project/local/_environment.ts'
 import { findEnvironment } from '../project/local/environment.ts'
 import { findProject } from '../project/packages.ts'
 import { requireWheels } from './old-python.ts'
-import { optionalRequirementsIn, withOptionalRequirements } from './optional-requirements.ts'
-import { joinLock } from './source-builder.ts'
+import { optionalRequirementsIn, withOptionalRequirements } from '../packages/optional-requirements.ts'
+import { joinLock } from '../packages/source-builder.ts'
 
 test("a job names the project's packages that came as wheels for a Python that providers lack", async (t) => {
   const tag = 'cp39-cp39-manylinux2014_x86_64'
