@@ -30,11 +30,12 @@ const HazardsField = z
     z.object({
       code: z.string().describe('`never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added'),
       path: z.string().optional(),
-      warning: z.string()
+      warning: z.string(),
+      fails: z.boolean().optional().describe('whether a run that succeeded exits with 125 for it')
     })
   )
   .optional()
-  .describe('what the program did that can make its result wrong, even with exit code 0')
+  .describe('what the program did that can make its result wrong')
 
 const LossSchema = z.object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
 

@@ -202,15 +202,16 @@ print(*job.files())
   t.is(stdout, `${'True\n'.repeat(5)}out/c out/a/b`, stderr)
 })
 
-test('a program that succeeded raises if its result is missing or incomplete', async (t) => {
+test('a program that succeeded raises if its result is wrong, missing or incomplete', async (t) => {
   const node = await callNode(t)
   node.write({
     'main.py': `import swarm
 from swarm._client import node
 view = {"job": "j", "name": "n", "phase": "ended", "startedAt": 1, "command": [], "outcome": {"cause": "succeeded"}}
 node.wait_for = lambda *_, **__: view
-for missing, reason in ((True, "offline"), (False, "too large")):
-    answers = {"jobs/j": view, "jobs/j/result": {"providers": [{"name": "p", "missing": missing, "reason": reason}]}}
+for missing, reason in ((False, ""), (True, "offline"), (False, "too large")):
+    result = {"providers": [{"name": "p", "missing": missing, "reason": reason}], "hazards": [{"warning": "rows repeat", "fails": True}]}
+    answers = {"jobs/j": view, "jobs/j/result": result}
     node.ask = lambda method, path, *_: answers[path]
     try:
         swarm.find("j").result()
@@ -219,7 +220,7 @@ for missing, reason in ((True, "offline"), (False, "too large")):
 `
   })
   const { stdout, stderr } = await node.python(['main.py'])
-  t.regex(stdout, /not downloaded: p: offline\n.*not downloaded: p: too large$/, stderr)
+  t.regex(stdout, /rows repeat.*\n.*not downloaded: p: offline\n.*not downloaded: p: too large$/, stderr)
 })
 
 test('files() names lost providers', async (t) => {

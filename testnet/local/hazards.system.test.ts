@@ -19,7 +19,8 @@ async function hazardsOf(t: ExecutionContext, program: string, ...args: string[]
   writeFileSync(join(project, 'torchrun'), program)
   const flags = ['--nodes', '2', '--per-node', '--memory', '800MB', '--json', '-C', project, '-o', stage.output()]
   const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, ...args)
-  t.is(code, 0, stderr)
+  // Only the program with databases has results that are known to be wrong.
+  t.is(code, program === DATABASES ? 125 : 0, stderr)
   const { view, result } = JSON.parse(stdout) as Record<'view' | 'result', Pick<JobView, 'hazards'>>
   t.deepEqual(result.hazards, view.hazards)
   for (const { warning } of view.hazards ?? []) t.is(stderr.split(warning).length, 2, stderr)
@@ -67,7 +68,7 @@ sqlite3.connect(f'out/{1 - rank}.db').execute('select * from t').fetchall()
 `
 
 const sharing = CAN_SHARE ? it : test.serial.skip
-sharing(`${NEEDS.replace('root', 'root, sshfs, FUSE')} only SQLite files with two writers get a warning`, async (t) => {
+sharing(`${NEEDS.replace('root', 'root, sshfs, FUSE')} only SQLite files with two writers fail the run`, async (t) => {
   t.deepEqual(await hazardsOf(t, DATABASES, '--shared', 'out', '--', 'python', 'main.py'), [
     'out/both.db',
     'out/wal.db'

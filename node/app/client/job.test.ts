@@ -24,6 +24,15 @@ test('the client and MCP name the URL of a result that is only in a bucket', asy
   t.regex(await fileText(client, 'job', 'model.pt', 0), new RegExp(url))
 })
 
+test('wait() rejects for a result that is known to be wrong', async (t) => {
+  const calls = {
+    wait: { $get: async () => Response.json({ outcome: { cause: 'succeeded' } }) },
+    result: { $post: async () => Response.json({ providers: [], hazards: [{ warning: 'rows repeat', fails: true }] }) }
+  }
+  const client = { jobs: { ':job': calls } } as unknown as ApiClient
+  await t.throwsAsync(jobOf(client, 'job', () => {}).wait(), { message: /rows repeat/ })
+})
+
 for (const [view, message] of [
   [{ state: 'ready', takenBack: 'exit code 3' }, /^chat keeps running its previous version .*: exit code 3$/],
   [{ state: 'failed', note: 'no memory' }, /^chat is not running: no memory$/],

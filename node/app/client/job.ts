@@ -5,6 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
+import { failingHazards } from '../../jobs/hazards.ts'
 import { missingOutputs, resultNotices, runWarnings } from '../job-text/summary.ts'
 import { responseJson, type ApiClient, responseBytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
@@ -34,6 +35,8 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
       const missing = missingOutputs(jobResult)
       if (jobResult.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
       if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
+      const wrong = failingHazards(jobResult)
+      if (wrong.length > 0) throw new JobFailedError(`${wrong.join('; ')}. \`strict: false\` accepts that`, state)
       return state
     },
     async files() {

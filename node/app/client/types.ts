@@ -754,13 +754,15 @@ export interface JobState {
         warning: string
       }>
     | undefined
-  /** what the program did that can make its result wrong, even with exit code 0 */
+  /** what the program did that can make its result wrong */
   hazards?:
     | Array<{
         /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
         code: string
         path?: string | undefined
         warning: string
+        /** whether a run that succeeded exits with 125 for it */
+        fails?: boolean | undefined
       }>
     | undefined
   /** the rules that restrict its providers, such as `--only mine` */
@@ -4137,13 +4139,15 @@ export interface Operations {
             warning: string
           }>
         | undefined
-      /** what the program did that can make its result wrong, even with exit code 0 */
+      /** what the program did that can make its result wrong */
       hazards?:
         | Array<{
             /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
             code: string
             path?: string | undefined
             warning: string
+            /** whether a run that succeeded exits with 125 for it */
+            fails?: boolean | undefined
           }>
         | undefined
       providers: Array<{

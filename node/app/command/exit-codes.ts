@@ -25,7 +25,7 @@ const MEANINGS: Readonly<Record<keyof typeof ExitCode, string>> = {
   notStarted: 'providers were found, but the program never started; not billed',
   lost: 'a provider, or Ray on it, was lost while the program was running',
   stopped: 'stopped by the user, by --max-time, or for lack of payment',
-  badResult: 'the program succeeded, but its input or result is incomplete, or not applied'
+  badResult: 'the program succeeded, but its input or result is incomplete, wrong or not applied'
 }
 
 /** All of Swarm's own exit codes, in order, with their names in `--json`. */

@@ -1,6 +1,7 @@
 /** Computes a step's next state when its job or map has ended. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
+import { failingHazards } from '../../jobs/hazards.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import type { MapView } from '../maps/setup.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
@@ -20,7 +21,8 @@ const MAX_LOSSES = 3
 const RETRYABLE_ENDS = ['lost', 'unplaced']
 const BEYOND_MAX_COST = "a new job could exceed the step's maxCost, so run the pipeline again to retry"
 
-export function afterJob(step: SavedStep, view: JobView, { providers }: JobResult): SavedStep {
+export function afterJob(step: SavedStep, view: JobView, result: JobResult): SavedStep {
+  const { providers } = result
   const { outcome } = view
   if (outcome === undefined) return markFailed(step, 'its job has no outcome')
   const endedStep = { ...step, provider: providerOf(view), endedAt: Date.now() }
@@ -28,6 +30,8 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   const incomplete = providers.find(({ missing, reason }) => missing || reason !== '')
   if (end === 'succeeded' && incomplete !== undefined)
     return markFailed(endedStep, `its result is incomplete: ${incomplete.reason}`)
+  const [hazard] = failingHazards(result)
+  if (end === 'succeeded' && hazard !== undefined) return markFailed(endedStep, `${hazard}, or set strict: false`)
   // A provider can decline to keep a result, as pool providers do. The result was then downloaded instead.
   const isOnlyAtProvider = step.isOnlyAtProvider && providers.every(({ folder }) => folder === '')
   if (end === 'succeeded') return { ...endedStep, phase: StepPhase.done, losses: 0, isOnlyAtProvider }

@@ -131,6 +131,9 @@ class Job(Generic[T]):
         missing = [f"{each['name']}: {each['reason']}" for each in result["providers"] if each["missing"] or each["reason"]]
         if missing:
             raise JobError(self, f"some files of {self.id} were not downloaded: {'; '.join(missing)}")
+        wrong = [each["warning"] for each in result.get("hazards", ()) if each.get("fails")]
+        if wrong:
+            raise JobError(self, f"{'; '.join(wrong)}. strict=False accepts that")
         return self
 
     def _check_upload(self, result: dict[str, Any]) -> None:

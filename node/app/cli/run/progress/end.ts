@@ -2,6 +2,7 @@
 import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
 import { causeText } from '../../../../core/text/end-cause.ts'
 import type { HolderView } from '../../../../jobs/audit/holder.ts'
+import { failingHazards } from '../../../../jobs/hazards.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import type { ExampleCounts } from '../../../../workloads/fine-tuning/example-counts.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
@@ -86,7 +87,8 @@ export async function readEnd(
   const { holders } = await waitForDeletions(async () => await holdersOf(client, job), left)
   const started = view.startedAt !== undefined
   // If the job failed, its own exit code takes precedence.
-  const isBadResult = missingOf(view, result).length > 0 && outcome.cause === EndCause.succeeded
+  const problems = [...missingOf(view, result), ...failingHazards(result)]
+  const isBadResult = problems.length > 0 && outcome.cause === EndCause.succeeded
   // If this command canceled an unreachable job, report a lost provider, not a stop that the calling script never
   // requested.
   const effectiveOutcome =
@@ -122,8 +124,9 @@ export async function printEnd(options: EndOptions, end: JobEnd): Promise<void> 
   await printJobFailure(client, options.showsLog === false ? { ...err, isBrief: false } : err, view, needs)
   printMissingOutputs(err, missingOf(view, result))
   printLeftBehind(err, result)
-  for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view), ...hazardWarnings(view)])
+  for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view), ...hazardWarnings(result ?? view)])
     warn(err, warning)
+  if (failingHazards(result).length > 0) err.line(`${err.colors.red('wrong result:')} --no-strict accepts it`)
   if (err.isBrief === true) await printBriefResult(options, end)
   else err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletionLines(holders)))
   await printExampleCounts(err, stderr ?? err, end.examples)
