@@ -283,7 +283,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
  * a script, the pipe of a job with several providers is taken for a log, which needs their names.
  */
 function isStdoutKept(isOneProgram: boolean): boolean {
-  const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
+  const out = fstatSync(1, { bigint: true })
+  const err = fstatSync(2, { bigint: true })
   if (isatty(1) || (out.dev === err.dev && out.ino === err.ino)) return false
   return isOneProgram || out.isFile() || isatty(2)
 }

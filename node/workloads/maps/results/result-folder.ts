@@ -244,7 +244,8 @@ export class ResultFolder {
   #freeName(file: Arrival, realDir: string): { name: string; path: string } {
     const { written } = this
     for (const candidate of namesFor(file)) {
-      const [name, path] = [join(file.topDir, candidate), join(realDir, candidate)]
+      const name = join(file.topDir, candidate)
+      const path = join(realDir, candidate)
       if (written.isTaken(name)) {
         if (!written.files.has(name) && this.#conflictingFiles.size < MAX_WARNINGS && isFile(path))
           this.#conflictingFiles.add(name)
