@@ -13,6 +13,7 @@ import type { Guest, Tokens } from '../serving/guest.ts'
 import { costOf } from '../serving/gateway/api-paths.ts'
 import { eachPart } from '../serving/gateway/each-part.ts'
 import { withMember } from '../serving/gateway/json-member.ts'
+import { ignoredFieldError, truncationMarker } from '../serving/gateway/llama-cpp.ts'
 import { Meter } from '../serving/gateway/meter.ts'
 import { MAX_BODY_BYTES } from '../serving/gateway/question.ts'
 import type { BatchSlot } from '../serving/gateway/spare.ts'
@@ -170,6 +171,12 @@ export class BatchDispatcher implements RequestRouter {
     let tokens: Tokens | undefined
     let reason: 'stop' | 'error' | 'abort' = 'abort'
     try {
+      const fieldError = ignoredFieldError(backend, path, body)
+      if (fieldError !== undefined) {
+        reason = 'error'
+        const noTokens = { prompt: 0, completion: 0 }
+        return { status: fieldError.status, body: Buffer.from(errorBody(fieldError)), tokens: noTokens }
+      }
       requestMetrics.sentTo(backend.id)
       const headers = { host: 'localhost', 'content-type': 'application/json', accept: 'application/json' }
       const ended = AbortSignal.any([signal, lost])
@@ -192,9 +199,10 @@ export class BatchDispatcher implements RequestRouter {
       reason = status < 400 ? 'stop' : 'error'
       if (reason === 'stop') tokens = meter.tokens
       const retryAfterS = Number(response.headers['retry-after'])
+      const responseBody = Buffer.concat(parts)
       return {
         status,
-        body: Buffer.concat(parts),
+        body: truncationMarker(backend, path, body)?.mark(responseBody) ?? responseBody,
         tokens: tokens ?? { prompt: 0, completion: 0 },
         ...(retryAfterS > 0 ? { retryAfterMs: retryAfterS * 1000 } : {})
       }

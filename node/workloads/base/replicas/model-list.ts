@@ -12,9 +12,15 @@ export interface ModelList {
   contextLengths: ContextLengths
 }
 
+/** What the gateway must know of a server that runs llama.cpp. */
+export interface LlamaCpp {
+  contextLength: number
+}
+
 /** vLLM and SGLang report `max_model_len`. llama.cpp reports `meta.n_ctx`, which is already one request's share. */
 interface ModelEntry {
   id: unknown
+  owned_by?: unknown
   /** The base model of an adapter. */
   parent?: unknown
   max_model_len?: unknown
@@ -23,7 +29,7 @@ interface ModelEntry {
 }
 
 /** @throws if the response is not in OpenAI's format */
-export async function modelsIn(response: IncomingMessage): Promise<ModelList> {
+export async function modelsIn(response: IncomingMessage): Promise<ModelList & { llamaCpp: LlamaCpp | undefined }> {
   let text = ''
   for await (const chunk of response.setEncoding('utf8')) {
     text += String(chunk)
@@ -37,7 +43,8 @@ export async function modelsIn(response: IncomingMessage): Promise<ModelList> {
     const length = lengthIn(entry) ?? lengthIn(entries.get(entry?.parent))
     return length === undefined ? [] : [[id, length] as const]
   })
-  return { models, contextLengths: Object.fromEntries(lengths) }
+  const llamaCpp = data[0]?.owned_by === 'llamacpp' ? { contextLength: lengthIn(data[0]) ?? Infinity } : undefined
+  return { models, contextLengths: Object.fromEntries(lengths), llamaCpp }
 }
 
 function lengthIn(entry: ModelEntry | undefined): number | undefined {

@@ -16,7 +16,7 @@ import {
   isAttachRefusedError,
   UnattestedError
 } from './connections.ts'
-import { type ContextLengths, modelsIn } from './model-list.ts'
+import { type ContextLengths, type LlamaCpp, modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
@@ -89,6 +89,7 @@ export class Replica {
   /** The names of its models, if it implements OpenAI's API. */
   models: string[] = []
   contextLengths: ContextLengths = {}
+  llamaCpp: LlamaCpp | undefined
   /** Its providers' prices, once it runs. */
   billing: readonly Billing[] | undefined
   /** The reason for its stop, if one of its providers is no longer attested. */
@@ -395,10 +396,11 @@ export class Replica {
 
   async #fetchModels(): Promise<void> {
     try {
-      const { models, contextLengths } = await modelsIn(await this.#get('/v1/models'))
+      const { models, contextLengths, llamaCpp } = await modelsIn(await this.#get('/v1/models'))
       if (models.length === 0) return
       this.models = models
       this.contextLengths = contextLengths
+      this.llamaCpp = llamaCpp
       this.#options.onChange()
     } catch {
       // The program does not implement OpenAI's API.

@@ -5,6 +5,7 @@ import { errorBody, type Refusal } from '../../base/api-errors.ts'
 import type { ReplicaRequest } from '../../base/replicas/connections.ts'
 import type { RequestMetrics } from '../metrics.ts'
 import { eachPart } from './each-part.ts'
+import type { TruncationMarker } from './llama-cpp.ts'
 import type { Meter } from './meter.ts'
 
 /** Hop-by-hop headers. */
@@ -29,6 +30,7 @@ const DROPPED_RESPONSE_HEADERS = [...HOP_BY_HOP_HEADERS, 'set-cookie', 'location
 /** CORS headers, which `CorsPolicy` sets instead of the replica. */
 const CORS_HEADER = /^access-control-/
 const NEWLINE = 0x0a
+const NOTHING = Buffer.alloc(0)
 /** A longer line in an event stream is forwarded in parts. */
 const MAX_LINE_BYTES = 1024 * 1024
 /** How long a client has to read the final error event of a broken stream. */
@@ -41,6 +43,7 @@ export interface RelayContext {
   prefix: string
   /** Counts tokens. */
   meter?: Meter | undefined
+  marker?: TruncationMarker | undefined
   metrics?: RequestMetrics | undefined
   signal: AbortSignal
 }
@@ -65,7 +68,7 @@ export async function relayResponse(
   onFirstByte: () => void,
   isReachable: () => Promise<boolean>
 ): Promise<void> {
-  const { meter, metrics } = context
+  const { meter, marker, metrics } = context
   const sendHeaders = (): void => {
     onFirstByte()
     res.writeHead(upstream.statusCode ?? 502, headersForClient(upstream.headers, context, res))
@@ -74,13 +77,14 @@ export async function relayResponse(
   let partialLine: Buffer = Buffer.alloc(0)
   const end = (): void => {
     if (!res.headersSent) sendHeaders()
-    res.end(Buffer.concat([partialLine, meter?.end(isStream) ?? partialLine.subarray(0, 0)]))
+    res.end(Buffer.concat([partialLine, meter?.end(isStream) ?? NOTHING, marker?.end(isStream) ?? NOTHING]))
   }
   const onChunk = (chunk: Buffer): void => {
     corkBriefly(res.socket)
     if (!res.headersSent) sendHeaders()
     if (isStream) metrics?.received()
     let output = meter?.read(chunk, isStream) ?? chunk
+    output = marker?.read(output, isStream) ?? output
     if (isStream) [output, partialLine] = splitAtLastNewline(partialLine, output)
     if (output.length === 0) res.flushHeaders()
     else if (!res.write(output)) {
@@ -143,11 +147,12 @@ function hasExplicitEnd({ headers, statusCode = 200 }: IncomingMessage): boolean
  */
 function headersForClient(
   headers: IncomingHttpHeaders,
-  { path, prefix }: RelayContext,
+  { path, prefix, marker }: RelayContext,
   res: ServerResponse
 ): Record<string, string | string[]> {
   const clientHeaders = omitHeaders(headers, DROPPED_RESPONSE_HEADERS)
   for (const name of Object.keys(clientHeaders)) if (CORS_HEADER.test(name)) delete clientHeaders[name]
+  if (marker !== undefined) delete clientHeaders['content-length']
   const { location, vary } = headers
   if (vary !== undefined && res.hasHeader('vary')) clientHeaders['vary'] = `${vary}, Origin`
   const target = location === undefined ? null : URL.parse(location, `http://localhost${path}`)

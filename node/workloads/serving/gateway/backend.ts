@@ -2,12 +2,15 @@
 import type { IncomingMessage } from 'node:http'
 import type { ReplicaRequest } from '../../base/replicas/connections.ts'
 import type { HasLoad } from '../../base/replicas/load.ts'
+import type { LlamaCpp } from '../../base/replicas/model-list.ts'
 
 /** A replica as the load balancer sees it. */
 export interface Backend extends HasLoad {
   id: string
   /** The names of its models. Empty if it is not OpenAI-compatible. */
   models: readonly string[]
+  /** Set if its model list says that it runs llama.cpp. */
+  llamaCpp?: LlamaCpp | undefined
   /** Sends a request to the replica. */
   ask: (request: ReplicaRequest) => Promise<IncomingMessage>
   /** Whether its server still accepts connections. */

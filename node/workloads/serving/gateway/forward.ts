@@ -5,6 +5,7 @@ import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { type ReplicaRequest, isConnectionLimitError } from '../../base/replicas/connections.ts'
 import { pickFastestReplica, type InFlightRequest } from '../../base/replicas/load.ts'
 import type { Backend, Limits } from './backend.ts'
+import { ignoredFieldError, truncationMarker } from './llama-cpp.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
 import type { FairQueue } from './fair-queue.ts'
@@ -53,7 +54,7 @@ interface Slot {
  */
 export async function forward(backends: Backends, request: ClientRequest, res: ServerResponse): Promise<boolean> {
   const { queue } = backends
-  const { key, digests, bodyFor, method, path, headers, signal } = request
+  const { key, digests, bodyFor, method, path, signal } = request
   const tried = new Set<Backend>()
   let refusal: Refusal | undefined
   const tryAcquire = (): Slot | undefined => {
@@ -79,9 +80,15 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
       tried.add(backend)
       let upstream: IncomingMessage | undefined
       try {
+        const body = bodyFor(backend)
+        const fieldError = ignoredFieldError(backend, path, body)
+        if (fieldError !== undefined) return giveUp(res, signal, fieldError)
+        const marker = truncationMarker(backend, path, body)
+        // Only an uncompressed response can be marked.
+        const headers = marker === undefined ? request.headers : { ...request.headers, 'accept-encoding': 'identity' }
         backends.spare.came(backend)
         request.metrics?.sentTo(backend.id)
-        upstream = await backend.ask({ method, path, headers, signal, hasOthers, body: bodyFor(backend) })
+        upstream = await backend.ask({ method, path, headers, signal, hasOthers, body })
         if (RETRYABLE_STATUSES.has(upstream.statusCode ?? 0) && hasOthers) {
           upstream.resume()
           continue
@@ -92,7 +99,7 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
         // requests.
         const isRefusal = (upstream.statusCode ?? 0) >= 400
         const onFirstByte = isRefusal ? (): void => {} : inFlight.answered
-        await relayResponse(upstream, res, request, onFirstByte, async () => await backend.isThere())
+        await relayResponse(upstream, res, { ...request, marker }, onFirstByte, async () => await backend.isThere())
         return true
       } catch (error) {
         const { message } = error as Error
