@@ -535,6 +535,18 @@ test('a job whose adapter vLLM would ignore fails before it leases a provider', 
   t.false(node.submitted.some(({ name }) => name.startsWith('tune-')))
 })
 
+test('a job for vLLM fails before it leases a provider if its base model cannot be read', async (t) => {
+  const { node, begin, client: connect } = await setUp(t, engine())
+  node.data.pinUrl = async () => ({ listing: 'model' })
+  const data = [{ name: 'base', path: 's3://lab/model' }]
+  const tuning: TuningPlan = { model: 'base', engine: 'vllm', job: { ...job, data } }
+  await begin({ name: 'other', job: { ...job, command: ['vllm', 'serve'] }, tuning })
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'other', training_file: (await upload(client)).id })
+  t.regex((await ended(client, id)).error?.message ?? '', /cannot read this base model's config\.json/)
+  t.false(node.submitted.some(({ name }) => name.startsWith('tune-')))
+})
+
 test('a fine-tuning job has the prices that its service was given at its submission', async (t) => {
   const { node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
   const prices = [{ currency: 'USD', lowestMicro: 400_000, highestMicro: 800_000 }]

@@ -76,7 +76,7 @@ async function submit(
   const plan = service?.setup.tuning
   if (service === undefined || plan === undefined) throw new Error(`the service ${name} can no longer be fine-tuned`)
   const model = plan.program === undefined ? await describeBase(node.data, plan) : undefined
-  refuseIgnoredAdapter(service.setup.job.command, model)
+  if (plan.program === undefined) refuseIgnoredAdapter(service.setup.job.command, model)
   const dir = join(folder.dir, 'program')
   await makeFolder(dir, 0o700)
   // The built-in modules are always copied, because a user's edited `finetune.py` imports them.
@@ -143,8 +143,13 @@ export function withTimeLimit<Job extends { needs: { termMs: number }; env: Reco
 
 /** Refuses a combination in which vLLM would load the adapter without an error, but behave like the base model. */
 function refuseIgnoredAdapter(command: readonly string[], model: ModelFiles | undefined): void {
-  const type = (model && shapeOf(model))?.modelType ?? ''
-  if (TEXT_ONLY_MODEL_TYPES.includes(type) && /\bvllm/.test(command.join(' ')))
+  if (!/\bvllm/.test(command.join(' '))) return
+  if (model === undefined)
+    throw new Error(
+      "vLLM ignores the adapters of some models, and Swarm cannot read this base model's config.json; give the service its model from a hub or a local directory, or use `swarm finetune` and `swarm serve MODEL --adapter DIR`"
+    )
+  const type = shapeOf(model)?.modelType ?? ''
+  if (TEXT_ONLY_MODEL_TYPES.includes(type))
     throw new Error(
       `vLLM would ignore an adapter for the text part of a ${type} model; train it with \`swarm finetune\`, and serve it with \`swarm serve MODEL --adapter DIR\`, which merges it`
     )

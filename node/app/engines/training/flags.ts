@@ -19,7 +19,7 @@ export const TRAINING_FIELDS = {
   maxTokens: {
     kind: kinds.integer(2, 1_048_576),
     meaning:
-      'truncate examples to this length, and reserve memory for it (default: 4096, with memory for the longest example)'
+      'truncate examples to this length, and reserve memory for it (default: refuse examples above 4096)'
   },
   rank: {
     kind: kinds.integer(1, 512),

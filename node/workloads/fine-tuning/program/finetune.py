@@ -47,7 +47,7 @@ LEARNING_RATE_MULTIPLIER = float(os.environ.get("LEARNING_RATE_MULTIPLIER", "1")
 LEARNING_RATE = 2e-4 * LEARNING_RATE_MULTIPLIER
 SEED = int(os.environ.get("SEED", "0"))
 BATCH_SIZE = int(os.environ.get("BATCH_SIZE", "8"))
-MAX_TOKENS = int(os.environ.get("MAX_TOKENS", "4096"))  # Longer conversations are truncated.
+MAX_TOKENS = int(os.environ.get("MAX_TOKENS", "4096"))  # Longer examples are truncated only if it is set.
 LORA_RANK = int(os.environ.get("LORA_RANK", RANK))
 LORA_ALPHA = json.loads(os.environ.get("LORA_ALPHA", str(2 * LORA_RANK)))  # Some engines need a whole number to stay one.
 VALIDATION_SHARE = float(os.environ.get("VALIDATION_SHARE", "0"))
@@ -179,7 +179,7 @@ def finetune(group: Group, stop: Stop) -> None:
         tokenizer, config = load_tokenizer(group)
         max_tokens = min(MAX_TOKENS, getattr(config, "max_position_embeddings", MAX_TOKENS))
         encoder = Encoder(tokenizer, datetime.fromisoformat(date), ROW_PER_ANSWER)
-        training, validation = prepare(encoder, max_tokens, VALIDATION_SHARE, SEED)
+        training, validation = prepare(encoder, max_tokens, VALIDATION_SHARE, SEED, is_resumed=bool(resumed().get("run")))
         run = {**describe_run(group, training, validation, base_bits, activation_bits), "date": date}
         if stopped := resumed().get("run"):
             refuse_changes(stopped["settings"], run["settings"])

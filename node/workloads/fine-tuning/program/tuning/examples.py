@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import random
 import sys
 import time
@@ -26,8 +27,10 @@ class Examples(ExampleStore):
         self._max_tokens = max_tokens
         self._truncated = 0
         self._dropped = 0
+        self.longest = 0
 
     def add(self, rows: list[Row]) -> None:
+        self.longest = max([self.longest, *(len(tokens) for tokens, _ in rows)])
         cut = [(tokens[: self._max_tokens], labels[: self._max_tokens]) for tokens, labels in rows]
         kept = [row for row in cut if count_targets([row])]
         if kept:
@@ -48,7 +51,7 @@ class Examples(ExampleStore):
             print(f"warning: {self.name} examples exceed {self._max_tokens} tokens: {counts}", flush=True)
 
 
-def prepare(encoder: Encoder, max_tokens: int, held_out_share: float, seed: int) -> tuple[Examples, Examples]:
+def prepare(encoder: Encoder, max_tokens: int, held_out_share: float, seed: int, is_resumed: bool = False) -> tuple[Examples, Examples]:
     """Returns the examples for training and for validation, and shows the first."""
     training, validation = Examples("training", max_tokens), Examples("validation", max_tokens)
     held_out = _choose_held_out(held_out_share, seed)
@@ -58,12 +61,24 @@ def prepare(encoder: Encoder, max_tokens: int, held_out_share: float, seed: int)
     if has_file:
         for rows in _encoded("validation", encoder):
             validation.add(rows)
+    # A resumed run cannot change its limit.
+    if "MAX_TOKENS" not in os.environ and not is_resumed:
+        _refuse_long(max(training.longest, validation.longest), max_tokens)
     training.report()
     if has_file or held_out:
         validation.report()
     print(f"examples: {len(training)} for training, {len(validation)} for validation; the model learns what is in ⟦ ⟧:")
     print(encoder.show(training[0][-1]), flush=True)
     return training, validation
+
+
+def _refuse_long(longest: int, max_tokens: int) -> None:
+    if longest > max_tokens:
+        sys.exit(
+            f"the longest example has {longest} tokens, and only {max_tokens} would be used; "
+            f"pass --max-tokens {longest} if the model's context is that long, or --max-tokens {max_tokens} to truncate "
+            "(in a service, set the variable MAX_TOKENS)"
+        )
 
 
 def _choose_held_out(share: float, seed: int) -> set[int]:
