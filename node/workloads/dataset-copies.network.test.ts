@@ -91,18 +91,19 @@ test('a job keeps its copy across a restart, and reads the original if that copy
   await t.throwsAsync(sentBy(job), { message: /a\.csv changed/ })
 })
 
-test('new replicas take a large dataset that has changed, with a warning until the next update', async (t) => {
-  const { services, serve, copies, restart, replica, sentBy, at, write } = await setUp(t)
+test('a service starts no replica from a large dataset that has changed, until the next update', async (t) => {
+  const { services, serve, copies, replica, sentBy, at, write } = await setUp(t)
   write({ 'lab/p/large': Buffer.alloc(MAX_COPY_BYTES) })
   await serve(at('lab/p'))
   t.deepEqual(copies(), [])
   write({ 'lab/p/2025/a.csv': 'edited' })
-  t.is(await sentBy((await replica()).job), 'edited')
-  await restart()
+  await services().change('s', { replicas: 1 })
+  await until(() => services().get('s')?.setup.failure)
   const { changedData, note } = await services().view('s')
   t.deepEqual(changedData, ['d'])
-  t.regex(note, /the dataset d has changed/)
+  t.regex(note, /a\.csv was changed.*the dataset d has changed/)
   t.is((await serve(at('lab/p'))).changedData, undefined)
+  t.is(await sentBy((await replica()).job), 'edited')
 })
 
 test('a result is pinned when it arrives, also after a restart and before anything reads it', async (t) => {

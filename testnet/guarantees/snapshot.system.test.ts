@@ -68,9 +68,6 @@ for (const row of ROWS)
     if (row.edit !== 'a large dataset is edited') {
       t.true(isDone, text)
       t.deepEqual(lines, Array(runs).fill(submitted))
-    } else if (row.kind === 'service') {
-      t.like(JSON.parse(text), { state: 'ready', changedData: ['d'] })
-      t.is(lines.at(-1), submitted.replace('data=', 'data=more+').replace('3210', 'EDIT'))
     } else {
       t.false(isDone, text)
       t.true(text.includes(join(row.name, 'dataset', 'rows.txt')), text)
@@ -87,8 +84,7 @@ function editsOf(kind: Row['kind']): Array<Row['edit']> {
 }
 
 function titleOf({ kind, sandbox, edit }: Row): string {
-  const response = kind === 'service' ? 'it takes the new data and warns' : 'it fails and names the file'
-  const outcome = edit === 'a large dataset is edited' ? response : 'it runs as submitted'
+  const outcome = edit === 'a large dataset is edited' ? 'it fails and names the file' : 'it runs as submitted'
   return `${kind}, ${sandbox}: if ${edit}, ${outcome}`
 }
 

@@ -1648,7 +1648,7 @@ export interface ServiceState extends WorkloadState {
   yieldedTo?: string | undefined
   /** why the last update was rolled back */
   takenBack?: string | undefined
-  /** datasets that changed after the submission; new replicas get their current files */
+  /** datasets that changed after the submission, so that no new replica starts */
   changedData?: Array<string> | undefined
   /** the job that failed last, if the service failed or was rolled back */
   failedJob?: string | undefined
@@ -3427,7 +3427,7 @@ export interface Operations {
       yieldedTo?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
-      /** datasets that changed after the submission; new replicas get their current files */
+      /** datasets that changed after the submission, so that no new replica starts */
       changedData?: Array<string> | undefined
       /** the job that failed last, if the service failed or was rolled back */
       failedJob?: string | undefined
@@ -3614,7 +3614,7 @@ export interface Operations {
       yieldedTo?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
-      /** datasets that changed after the submission; new replicas get their current files */
+      /** datasets that changed after the submission, so that no new replica starts */
       changedData?: Array<string> | undefined
       /** the job that failed last, if the service failed or was rolled back */
       failedJob?: string | undefined

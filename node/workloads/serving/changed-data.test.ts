@@ -1,4 +1,3 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import { ChangedDatasetError, DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { FakeNode } from '../base/_fake-node.ts'
@@ -37,42 +36,40 @@ test('a service warns before its last replica ends, if a missing dataset prevent
   t.is((await until(services, ({ note }) => note.includes('weights does not exist'))).state, 'ready')
 })
 
-test('a changed bucket is listed once, and no replica starts with its old listing meanwhile', async (t) => {
+test('a service whose bucket has changed fails without another lease, until it is submitted again', async (t) => {
   const { node, services, begin } = await setUp(t, polite)
   node.data.pinUrl = async () => ({ listing: 'old' })
   node.isBusy = true
-  await begin({ replicas: 4, ...withDataset('s3://lab/in') })
+  const plan = { replicas: 4, ...withDataset('s3://lab/in') }
+  await begin(plan)
   await until(services, ({ replicas }) => replicas.length === 4)
-  let listings = 0
-  // The listing takes longer than the backoff.
-  node.data.pinUrl = async () => await delay(2_500, { listing: `new ${++listings}` })
+  node.data.pinUrl = async () => ({ listing: 'new' })
   failDownloads(node)
-  const view = await until(services, (view) => view.state === 'failed' || readyCount(view) === 4)
-  t.like(view, { state: 'ready', changedData: ['d'] })
+  const view = await until(services, ({ state }) => state === 'failed' || state === 'ready')
+  t.like(view, { state: 'failed', changedData: ['d'] })
   t.regex(view.note, /run the command again with --replicas 4 /)
-  t.is(listings, 1)
-  t.deepEqual(
-    node.submitted.slice(4).map(({ data }) => data?.[0]?.listing),
-    [undefined, undefined, undefined, undefined]
-  )
+  t.is(node.submitted.length, 4)
+  await begin(plan)
+  t.is((await until(services, (view) => readyCount(view) === 4)).changedData, undefined)
+  t.is(node.submitted.at(-1)?.data?.[0]?.listing, 'new')
 })
 
-test('a local dataset that changes under four loading replicas does not fail the service', async (t) => {
+test('a service keeps its replica while a dataset differs, and starts others only from the submitted files', async (t) => {
   const { node, services, begin } = await setUp(t, polite)
-  node.isBusy = true
-  await begin({ replicas: { min: 4, max: 8 }, idleMs: 300_000, ...withDataset('/data/weights') })
-  await until(services, ({ replicas }) => replicas.length === 4)
+  await begin({ replicas: { min: 1, max: 8 }, idleMs: 300_000, ...withDataset('/data/weights') })
+  await until(services, () => services.get('chat')?.setup.hasAnswered === true)
   const submit = node.submit.bind(node)
   node.submit = async (job) => {
     if (job.data?.[0]?.listing !== undefined) throw new ChangedDatasetError('d', 'a file has changed')
     return await submit(job)
   }
-  failDownloads(node)
-  const view = await until(services, (view) => view.state === 'failed' || readyCount(view) === 4)
-  t.like(view, { state: 'ready', changedData: ['d'] })
-  t.regex(view.note, /--replicas 4\.\.8 /)
   await services.change('chat', { replicas: 2 })
-  t.regex((await services.view('chat')).note, /--replicas 2\.\.2 /, 'the command has --idle, which needs a range')
+  const view = await until(services, ({ changedData }) => changedData !== undefined)
+  t.like(view, { state: 'ready', changedData: ['d'] })
+  t.regex(view.note, /a file has changed.*--replicas 2\.\.2 /, 'the command has --idle, which needs a range')
+  node.submit = submit
+  t.is((await until(services, (view) => readyCount(view) === 2)).changedData, undefined)
+  t.deepEqual(node.submitted[1]?.data, node.submitted[0]?.data)
 })
 
 test('failed downloads leave a serving replica alone', async (t) => {

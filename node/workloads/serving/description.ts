@@ -49,7 +49,8 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     takenBack,
     failure
   } = setup
-  const { failedJob, lacksRoom, ready, costs } = replicas
+  const { failedJob, lacksRoom, ready, costs, changedDataset } = replicas
+  const changedData = changedDataset === undefined ? undefined : [changedDataset]
   // Counts only the replicas that have their providers (`isSettled`). The others reserve part of the budget, but cost
   // nothing.
   const running = costs.filter(({ isSettled }) => isSettled)
@@ -83,7 +84,7 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     ...(spare.batches.length === 0 ? {} : { batches: spare.batches }),
     openedAt,
     version,
-    ...omitUndefined({ endsAt, takenBack: takenBack?.failure, changedData: setup.changedData })
+    ...omitUndefined({ endsAt, takenBack: takenBack?.failure, changedData })
   }
 }
 
@@ -107,21 +108,20 @@ function noteOf(service: ServiceSnapshot): string {
     progressOf(service),
     budgetNote(service),
     service.trouble,
-    ...changedDataNotes(service.setup),
+    changedDataNote(service),
     othersWaitingText(waiting)
   ]
     .filter((part) => part !== '')
     .join('; ')
 }
 
-function changedDataNotes({ changedData = [], replicas, targetRequests, idleMs, warm }: ServiceSetup): string[] {
+function changedDataNote({ setup, replicas: { changedDataset } }: ServiceSnapshot): string {
+  if (changedDataset === undefined) return ''
+  const { replicas, targetRequests, idleMs, warm } = setup
   // The original command alone would undo a later `swarm serve scale`. Its autoscaling flags need a range.
   const { min, max } = rangeOf({ replicas: replicas === 0 ? 1 : replicas })
   const count = min === max && (targetRequests ?? idleMs ?? warm) === undefined ? max : `${min}..${max}`
-  return changedData.map(
-    (name) =>
-      `the dataset ${name} has changed, and new replicas get its current files: run the command again with --replicas ${count} to update them all`
-  )
+  return `the dataset ${changedDataset} has changed, so no replica starts: run the command again with --replicas ${count} to use its current files`
 }
 
 /** How many of the minimum number of replicas the budget cannot pay for. */

@@ -51,7 +51,7 @@ export const ServiceSchema = WorkloadSchema.extend({
   changedData: z
     .array(z.string())
     .optional()
-    .describe('datasets that changed after the submission; new replicas get their current files'),
+    .describe('datasets that changed after the submission, so that no new replica starts'),
   failedJob: z.string().optional().describe('the job that failed last, if the service failed or was rolled back'),
   budget: z
     .object({ spentMicroPerHour: Count, mostMicroPerHour: Count, currency: z.string().optional() })

@@ -32,8 +32,7 @@ import {
   withObservedState,
   withNewPlan,
   scaleToZeroIfExpired,
-  withData,
-  withoutPin
+  withData
 } from './setup-changes.ts'
 import { mayBeStricter } from '../base/privacy.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
@@ -90,7 +89,7 @@ export class Service implements Backends, Workload {
       isPacked: true,
       wanted: () => this.scaler.wanted,
       onChange: () => this.#onChange(),
-      unpin: async (dataset, generation) => await this.#persist((current) => withoutPin(current, dataset, generation)),
+      waitsForData: true,
       giveUp: async (failure) => await this.#giveUp(failure)
     })
     this.scaler = new Scaler({

@@ -68,16 +68,6 @@ export function withData(
   return { ...plan, job: { ...plan.job, data, origin: { ...plan.job.origin, paths: sourcePaths } } }
 }
 
-/** Lets new replicas read a changed dataset as it is. Running replicas stay. */
-export function withoutPin(setup: ServiceSetup, dataset: string, generation: number): ServiceSetup | undefined {
-  const { job, changedData = [] } = setup
-  if (generation !== setup.generation || changedData.includes(dataset)) return undefined
-  const data = (job.data ?? []).map((set) =>
-    set.name === dataset ? { ...set, listing: undefined, copy: undefined, pinDir: undefined } : set
-  )
-  return { ...setup, job: { ...job, data }, changedData: [...changedData, dataset] }
-}
-
 /** Records what the ready replicas reveal: the models, their context lengths, and that the current generation works. */
 export function withObservedState(
   setup: ServiceSetup,

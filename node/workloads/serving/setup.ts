@@ -41,8 +41,6 @@ export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
   hasAnswered?: boolean
   /** Set if the last update failed and was rolled back to this setup. The next update clears it. */
   takenBack?: { generation: number; failure: string }
-  /** The datasets that changed after the submission, which new replicas read as they are. An update clears it. */
-  changedData?: string[]
   /** The model names from when a replica was last ready. Requests can use them even while no replica runs. */
   models?: string[]
   /** The context lengths that this generation last reported, by model and service name. */

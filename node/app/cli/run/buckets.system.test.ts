@@ -147,8 +147,7 @@ it(`jobs, maps, pipelines and services read buckets, and jobs write them${missin
   const show = async () => JSON.parse((await run(['serve', 'show', 's', '--json'])).stdout)
   await until(async () => (await show()).state !== 'starting', 'the service has started', 120_000)
   const service = await show()
-  t.like(service, { state: 'ready', changedData: ['d'] })
-  t.regex((await run(['job', 'logs', service.replicas[0].job])).stdout, /edited/)
+  t.like(service, { state: 'failed', changedData: ['d'] })
   t.regex((await run(['serve', 'scale', 's', '1'])).stderr, /the dataset d has changed/)
   await run(['serve', 'stop', 's'])
 

@@ -49,8 +49,8 @@ export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
-  /** Lets new replicas read a changed dataset as it is. Without it, such a change is a failure. Never rejects. */
-  unpin?: (dataset: string, generation: number) => Promise<void>
+  /** Whether running replicas stay, and new ones wait, while a dataset is missing or has changed. */
+  waitsForData?: boolean
   /** Called when the program is considered broken, so that no more replicas of it are started. Never rejects. */
   giveUp: (failure: string) => Promise<void>
 }
@@ -69,8 +69,9 @@ export class ReplicaSet {
   #lastError = ''
   #failedJob: JobId | undefined
   #starting: Promise<void> | undefined
-  /** While the datasets are compared with their pins, a new replica could get a stale pin. */
-  #isCheckingData = false
+  #hasDownloadFailed = false
+  /** The changed dataset that prevented the last start. */
+  #changed: { dataset: string; generation: number } | undefined
   #lacksCapacity = false
   /** Whether an old replica was stopped to free capacity for an update, and no new one has become ready since. */
   #isPaused = false
@@ -105,6 +106,11 @@ export class ReplicaSet {
   /** The reason for the most recent unexpected end of a replica. Empty if there is none. */
   get trouble(): string {
     return this.all.find(({ unattested }) => unattested !== undefined)?.unattested ?? this.#lastError
+  }
+
+  /** The dataset that differs from its pin, so that no replica can start. */
+  get changedDataset(): string | undefined {
+    return this.#changed?.generation === this.#options.setup().generation ? this.#changed.dataset : undefined
   }
 
   /** The last replica whose program failed. */
@@ -188,7 +194,7 @@ export class ReplicaSet {
     // An update replaces one replica at a time, so that a broken program causes no downtime and few extra GPUs are
     // needed.
     const mustWait = old.length > 0 && !current.every(isReady)
-    if (current.length >= wanted || mustWait || this.#starting !== undefined || this.#isCheckingData) return
+    if (current.length >= wanted || mustWait || this.#starting !== undefined) return
     const limit = priceLimit(budgetMicroPerHour, this.costs, job.needs)
     if (limit !== undefined) this.#starting = this.#startOne(limit)
     // The budget does not cover a new replica in addition to all the old ones.
@@ -232,6 +238,7 @@ export class ReplicaSet {
     const startedGeneration = this.#options.setup().generation
     try {
       if (this.#streak.backoffMs > 0) await delay(this.#streak.backoffMs, undefined, { signal })
+      await this.#refuseChangedUrls()
       const { node, folder, results, setup, isPacked = false } = this.#options
       const plan = setup()
       const { name, job, generation, port, openedAt } = plan
@@ -258,6 +265,7 @@ export class ReplicaSet {
         output: join(results, `${generation}-${this.#submittedAt}`),
         waitMs: SEARCH_MS
       })
+      this.#changed = undefined
       const mostMicro = maxPriceMicroPerGpuHour * paidUnits(job.needs)
       this.#track(submitted.job, generation, { isResumed: false, mostMicro, plan })
       await this.#removeOldResults()
@@ -335,10 +343,12 @@ export class ReplicaSet {
     this.#lastError = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id
-    if (outcome?.cause === EndCause.dataFailed && this.#options.unpin !== undefined) {
+    if (outcome?.cause === EndCause.dataFailed && this.#options.waitsForData === true) {
+      this.#hasDownloadFailed = true
       if (streak.coversDownload(replica)) return
       streak.add({ ...exit, isDownload: true })
-      if (!(await this.#recoverData(replica))) await this.#onFailure(detail, 'could not download their data')
+      // Each try takes a lease, which may be billed. That is worth it only while the service is up.
+      if (!this.#waitsForData || this.ready.length === 0) await this.#onFailure(detail, 'could not download their data')
     } else if (replica.hasBeenReady) {
       // A crash loop, in which replicas become ready and soon exit, increases the backoff.
       streak.add(exit, isProgramsFault && !replica.isStable ? streak.exits + 1 : 0)
@@ -356,33 +366,31 @@ export class ReplicaSet {
 
   /** A service that has worked keeps its replicas and tries again, since its files may just be being replaced. */
   get #waitsForData(): boolean {
-    return this.#options.unpin !== undefined && this.#options.setup().hasAnswered === true
+    return this.#options.waitsForData === true && this.#options.setup().hasAnswered === true
   }
 
   /**
-   * A changed bucket shows only when a download fails, because listing it for each replica would delay every start.
-   * Returns whether to try again without counting a failure.
+   * Lists buckets and URLs only after a failed download, because doing so for each replica would delay every start.
+   * @throws ChangedDatasetError
    */
-  async #recoverData({ job, generation }: Replica): Promise<boolean> {
-    const { node, unpin } = this.#options
-    this.#isCheckingData = true
-    const changed = await changedUrls(node, job)
-    if (this.#detached.signal.aborted) return true
-    for (const dataset of changed) await unpin?.(dataset, generation)
-    this.#isCheckingData = false
-    // Each try takes a lease, which may be billed. That is worth it only while the service is up.
-    return changed.length > 0 || (this.#waitsForData && this.ready.length > 0)
+  async #refuseChangedUrls(): Promise<void> {
+    if (!this.#hasDownloadFailed) return
+    const [dataset] = await changedUrls(this.#options.node, this.#options.setup().job)
+    if (dataset !== undefined) throw new ChangedDatasetError(dataset, 'it has changed since the submission')
+    this.#hasDownloadFailed = false
   }
 
   /** Handles a failed submission. A dataset that has changed or is missing is not the program's fault. */
   async #onSubmitError(error: Error, generation: number): Promise<void> {
-    const { unpin } = this.#options
     const mayRetry = this.#waitsForData && [DataError, GrantError, BucketError].some((kind) => error instanceof kind)
     this.#streak.add({ others: this.all })
     if (!mayRetry && !isChangedData(error)) return await this.#onFailure(error.message)
-    if (unpin !== undefined && error instanceof ChangedDatasetError) return await unpin(error.dataset, generation)
+    // An update may have brought the new data meanwhile.
+    if (generation !== this.#options.setup().generation) return
+    if (error instanceof ChangedDatasetError) this.#changed = { dataset: error.dataset, generation }
     this.#lastError = error.message
-    if (!mayRetry) await this.#giveUp(error.message)
+    // Without a replica, requests should get the reason at once, instead of waiting for the old files to return.
+    if (!mayRetry || (isChangedData(error) && this.#replicas.size === 0)) await this.#giveUp(error.message)
   }
 
   async #onFailure(detail: string, what = 'exited before becoming ready'): Promise<void> {
