@@ -112,7 +112,7 @@ for (const node of [0, 1])
     ['hang', 60]
   ] as const)
     test(`a ${event} of member ${node} is noticed after ${seconds} s`, async (t) => {
-      const files = { jobs: 'arrival,duration,nodes\n1,200,2', churn: schedule([20, 2, 'up'], [60, node, event]) }
+      const files = { jobs: 'arrival_s,duration_s,nodes\n1,200,2', churn: schedule([20, 2, 'up'], [60, node, event]) }
       const { distributions, events, counters } = await run(t, ONE_JOB, files)
       t.true(
         Math.abs(distributions['detection_time']!.mean! - seconds * 1000) < 3_000,
@@ -127,12 +127,16 @@ test('providers that hang while jobs are placed break no invariant, and fire no 
 population: [{class: gpu, count: 50, gpu: "A100:80GB:1"}, {class: user, count: 8}]
 workload: {jobs: {trace: jobs, duration: 1m}}
 faults: [{kind: mass-leave, at: 60s, part: 50%, how: hang, back: 3m}]`
-  const { ends } = await run(t, yaml, { jobs: Array.from({ length: 20 }, (_, index) => 59 + index / 20).join('\n') })
+  const arrivals = Array.from({ length: 20 }, (_, index) => 59 + index / 20)
+  const { ends } = await run(t, yaml, { jobs: ['arrival_s', ...arrivals].join('\n') })
   t.deepEqual(Object.keys(ends), ['succeeded'])
 })
 
 test('the central schedulers start and end jobs at the times worked out by hand', async (t) => {
-  const files = { jobs: 'arrival,duration,nodes,limit\n0,100,1,\n1,50,2,\n2,30,1,200\n3,90,1,40', churn: schedule() }
+  const files = {
+    jobs: 'arrival_s,duration_s,nodes,limit_s\n0,100,1,\n1,50,2,\n2,30,1,200\n3,90,1,40',
+    churn: schedule()
+  }
   const times = async (scheduler: string, churn = files.churn) =>
     (await run(t, ONE_JOB, { ...files, churn }, [`workload.jobs.scheduler=${scheduler}`])).jobs.map(
       ({ startedMs, endedMs, outcome }) => `${Math.round(startedMs! / 1000)}-${Math.round(endedMs! / 1000)} ${outcome}`
@@ -145,7 +149,7 @@ test('the central schedulers start and end jobs at the times worked out by hand'
 for (const scheduler of ['swarm', 'fifo'])
   test(`${scheduler}: a short hang costs no progress, hung GPUs do not count, and an instant job has a wait`, async (t) => {
     const churn = schedule([30, 0, 'hang'], [33, 0, 'resume'], [300, 0, 'hang'], [300, 1, 'hang'])
-    const jobs = `arrival,duration,nodes\n0,100,2\n${[120, 140, 160, 180].map((at) => `${at},0,1\n`).join('')}250,100,2`
+    const jobs = `arrival_s,duration_s,nodes\n0,100,2\n${[120, 140, 160, 180].map((at) => `${at},0,1\n`).join('')}250,100,2`
     const result = await run(t, ONE_JOB, { churn, jobs }, [
       `workload.jobs.scheduler=${scheduler}`,
       'workload.jobs.ray=false'
@@ -158,7 +162,7 @@ for (const scheduler of ['swarm', 'fifo'])
 test('a run without any GPU online lowers no mean of utilization', async (t) => {
   const runs = []
   for (const churn of [schedule(), schedule().replace('[0,1]', '[]')])
-    runs.push(await run(t, ONE_JOB, { churn, jobs: 'arrival,duration\n0,300' }, ['workload.jobs.scheduler=fifo']))
+    runs.push(await run(t, ONE_JOB, { churn, jobs: 'arrival_s,duration_s\n0,300' }, ['workload.jobs.scheduler=fifo']))
   t.deepEqual(
     withSameMetrics(runs).map(({ metrics }) => metrics.counters['utilization_by_size/1']),
     [0.25, undefined]

@@ -212,7 +212,7 @@ for (const [what, text, message] of [
 test('traces, matrices and arrivals are read relative to the scenario, and mistakes in them are reported with their line', (t) => {
   file('a,0,10\nb,5,20\n', 'trace.csv')
   file('0 100\n# a remark\n80 0\n', 'rtt.txt')
-  file('1\n2.5\n', 'jobs.txt')
+  file('arrival_s\n1\n2.5\n', 'jobs.txt')
   const jobs = '{trace: jobs.txt, duration: 1h}'
   const text = small(
     'churn: trace:trace.csv\nnetwork: {latency: {type: matrix, file: rtt.txt, of: rtt}}',

@@ -15,7 +15,7 @@ workload: {jobs: {trace: trace.csv, ray: false}}
 faults: [{kind: partition, at: 60s, for: 45s, part: 50%}]`
 
 test(`${NEEDS} jobs and a partition have the same outcome on real nodes as in the simulator`, async (t) => {
-  const path = scenarioFile(t, SCENARIO, { 'trace.csv': 'arrival,duration,nodes,gpus\n1,300,2,2\n8,5,1,2' })
+  const path = scenarioFile(t, SCENARIO, { 'trace.csv': 'arrival_s,duration_s,nodes,gpus\n1,300,2,2\n8,5,1,2' })
   const out = dirname(path)
   const main = join(import.meta.dirname, '../cli/main.ts')
   const { stdout } = await promisify(execFile)(process.execPath, [main, 'sim', 'testnet', path, '--out', out, '--json'])

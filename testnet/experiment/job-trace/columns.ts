@@ -1,4 +1,4 @@
-/** Finds the columns of a job trace: a table with a header row, a list of times, or the Standard Workload Format. */
+/** Finds the columns of a job trace: a table with a header row, a list of dates, or the Standard Workload Format. */
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { readTable, type Row } from '../../sim/churn/trace-table.ts'
 import { isTime, unitOf, wordsOf } from '../../sim/churn/trace-time.ts'
@@ -47,6 +47,13 @@ const SWF_HEADINGS =
 /** The statuses of the parts of a preempted job, which has a line of its own too. */
 const SWF_PARTIAL_STATUSES: ReadonlySet<string> = new Set(['2', '3', '4'])
 
+/** Columns that identify Batsim's table of jobs and the simulator's own, which are in seconds. */
+const FORMAT_IN_SECONDS = /requested_number_of_(resources|processors)|restarts,wait,slowdown,gpu_seconds/
+const SACCT_UNITS_MS: ReadonlyMap<string, number> = new Map([
+  ['elapsedraw', 1_000],
+  ['timelimitraw', 60_000]
+])
+
 /** How many lines to search for the header, which may have a title above it. */
 const MAX_TITLE_LINES = 20
 /** The first cell of a spreadsheet's row of sums. `sum` could be the name of a job. */
@@ -66,9 +73,10 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
     )
   const columns: JobColumns['columns'] = {}
   const named = { ...(isSwf && { gpus: 'processors' }), ...names }
+  const isInSeconds = isSwf || FORMAT_IN_SECONDS.test(headings.join())
   for (const field of FIELDS) {
     const column = columnOf(file, headings, field, named)
-    if (column !== undefined) columns[field] = column
+    if (column !== undefined) columns[field] = { ...column, unitMs: column.unitMs ?? (isInSeconds ? 1_000 : undefined) }
   }
   // Batsim's resources become GPUs, unless the scenario takes them for nodes.
   if (names.gpus === undefined && columns.gpus?.heading === names.nodes && names.nodes?.startsWith('requested_number'))
@@ -112,8 +120,7 @@ function keyOf(heading: string): string {
 }
 
 function unitOfHeading(heading: string): number | undefined {
-  // `sacct` gives this column in minutes, although ElapsedRaw is in seconds.
-  return unitOf(wordsOf(heading)) ?? (keyOf(heading) === 'timelimitraw' ? 60_000 : undefined)
+  return unitOf(wordsOf(heading)) ?? SACCT_UNITS_MS.get(keyOf(heading))
 }
 
 type Table = Pick<JobColumns, 'rows' | 'separator'> & { headings: readonly string[]; warnings?: string[] }
@@ -130,7 +137,7 @@ function plainTable(file: string, text: string, names: ColumnNames): Table {
   if (first.cells.some(isTime))
     throw new UsageError(
       `${file}, line ${first.line}: the columns have no names`,
-      'add a header row like arrival,duration,gpus,user'
+      'add a header row like arrival_s,duration_s,gpus,user'
     )
   if (first.cells.filter(Boolean).length === 1 && (others[0]?.cells.filter(Boolean).length ?? 0) > 2)
     throw new UsageError(`${file}, line ${first.line}: this is no header row`, 'remove titles, or begin them with #')

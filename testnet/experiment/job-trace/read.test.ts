@@ -20,7 +20,7 @@ workload: {jobs: {trace: {file: ${file}, ${options}}}}`
 test('dates count from the first job, rows may be unsorted, and GPUs are those of all nodes', (t) => {
   const { jobs, warnings } = read(
     t,
-    `job_id,user,vc,gpu_num,node_num,submit_time,start_time,end_time,duration
+    `job_id,user,vc,gpu_num,node_num,submit_time,start_time,end_time,duration_s
 8,bo,x,8,2,2024-05-01 10:01:00,2024-05-01 10:05:00,2024-05-01 10:06:00,60
 7,"Lee, A",x,1,1,2024-05-01 10:00:00,2024-05-01 10:00:00,2024-05-01 10:00:30,30
 9,bo,x,0,1,2024-05-01 10:02:00,,,5
@@ -32,7 +32,8 @@ test('dates count from the first job, rows may be unsorted, and GPUs are those o
 })
 
 test('a duration may be an end minus a start, and `from` and `scale` choose the times', (t) => {
-  const text = 'name,num_gpu,creation_time,deletion_time,scheduled_time\na,1,5,50,5\nb,0.5,700,900,800\nc,1,710,720,'
+  const text =
+    'name,num_gpu,creation_time_s,deletion_time_s,scheduled_time_s\na,1,5,50,5\nb,0.5,700,900,800\nc,1,710,720,'
   const { jobs, warnings } = read(t, text, 'from: 10m, scale: 0.5')
   t.deepEqual(jobs, ['b - 50000 50000 - 1 1'])
   t.regex(warnings, /1 before the run, 1 without a duration/)
@@ -40,9 +41,9 @@ test('a duration may be an end minus a start, and `from` and `scale` choose the 
 })
 
 test('named columns win, and the steps of a Slurm job are no jobs', (t) => {
-  const text = 'JobID|Submit|Elapsed|a|b\n1|0|00:01:00|5|7\n1.batch|0|00:01:00|5|7\n1.0|1|00:00:50|5|7'
+  const text = 'JobID|Submit_s|Elapsed|a_s|b_s\n1|0|00:01:00|5|7\n1.batch|0|00:01:00|5|7\n1.0|1|00:00:50|5|7'
   t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - - -'])
-  t.deepEqual(read(t, text, 'columns: {start: a, end: b}').jobs, ['1 - 0 2000 - - -'])
+  t.deepEqual(read(t, text, 'columns: {start: a_s, end: b_s}').jobs, ['1 - 0 2000 - - -'])
 })
 
 test("Slurm's resources give the GPUs, and a job that never ran is left out", (t) => {
@@ -53,14 +54,23 @@ test("Slurm's resources give the GPUs, and a job that never ran is left out", (t
   t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - 1 8'])
 })
 
-test("arrival times that may be a spreadsheet's dates get a warning", (t) => {
-  t.regex(
-    read(t, 'arrival,duration\n43934.41,5\n43935.5,5', 'from: 12h').warnings,
-    /read as seconds.*dates: spreadsheet/
-  )
+for (const [text, message] of [
+  ['arrival,duration_s\n43934.41,5', /line 2, column arrival: '43934.41' has no unit/],
+  ['Times in hours\narrival_h,duration,gpus\n0,2,1', /line 3, column duration: '2' has no unit/],
+  ['submit,elapsed,limit\n2026-03-02,0:00:05,60', /column limit: '60' has no unit/],
+  ['submit,duration_s\n20260302100000,5', /column submit: '20260302100000' has no unit/],
+  ['1\n2.5', /line 1, column arrival: '1' has no unit/]
+] as const)
+  test(`${JSON.stringify(text)} is refused, since it lacks a unit`, (t) => {
+    t.regex(t.throws(() => read(t, text), { instanceOf: UsageError, message }).hint, /header row, like \w+_s/)
+  })
+
+test('Unix timestamps need no unit', (t) => {
+  for (const zeros of ['', '000'])
+    t.is(read(t, `submit,duration_s\n1772409600${zeros},1\n1772409660${zeros},1`).jobs[1], '3 - 60000 1000 - - -')
 })
 
-const FIRST_JOB = 'submit,duration\n2026-03-02 00:00,1\n'
+const FIRST_JOB = 'submit,duration_s\n2026-03-02 00:00,1\n'
 
 for (const [date, atMs, options] of [
   ['2 Mar 2026 0:10', 600_000],
@@ -81,21 +91,20 @@ for (const [date, atMs, options] of [
   })
 
 test("a spreadsheet's dates are read if the scenario says so", (t) => {
-  const { jobs, warnings } = read(t, 'submit,start,end\n46083.25,46083.5,46083.75', 'dates: spreadsheet')
+  const { jobs } = read(t, 'submit,start,end\n46083.25,46083.5,46083.75', 'dates: spreadsheet')
   t.deepEqual(jobs, ['2 - 0 21600000 - - -'])
-  t.notRegex(warnings, /read as seconds/)
 })
 
 for (const [text, durationMs, options] of [
-  ['arrival,duration\n1,3.600', 3_600],
-  ['arrival,duration\n1,"3,600.5"', 3_600_500],
-  ['arrival,duration\n1,"3,600"', 3_600_000, 'decimal: point'],
-  ['arrival,duration\n1,"3,600"', 3_600, 'decimal: comma'],
-  ['arrival;duration\n1;3.600', 3_600_000, 'decimal: comma'],
-  ['arrival;duration\n1,0;3.600', 3_600_000],
-  ['arrival;duration\n1.0;3.600', 3_600],
-  ['arrival;duration\n1;0,125', 125],
-  ['arrival;duration\n1;3\u00a0600,5', 3_600_500]
+  ['arrival_s,duration_s\n1,3.600', 3_600],
+  ['arrival_s,duration_s\n1,"3,600.5"', 3_600_500],
+  ['arrival_s,duration_s\n1,"3,600"', 3_600_000, 'decimal: point'],
+  ['arrival_s,duration_s\n1,"3,600"', 3_600, 'decimal: comma'],
+  ['arrival_s;duration_s\n1;3.600', 3_600_000, 'decimal: comma'],
+  ['arrival_s;duration_s\n1,0;3.600', 3_600_000],
+  ['arrival_s;duration_s\n1.0;3.600', 3_600],
+  ['arrival_s;duration_s\n1;0,125', 125],
+  ['arrival_s;duration_s\n1;3\u00a0600,5', 3_600_500]
 ] as const)
   test(`${JSON.stringify(text)} lasts ${durationMs} ms`, (t) => {
     t.deepEqual(read(t, text, options).jobs, [`2 - 1000 ${durationMs} - - -`])
@@ -103,13 +112,13 @@ for (const [text, durationMs, options] of [
 
 for (const title of ['Jobs of March||\n||', 'Jobs, March\nSubmitted: 2026-03-31', 'sep=|\nTime||Resources'])
   test(`the title ${JSON.stringify(title)} is skipped`, (t) => {
-    const text = `${title}\nSubmit|Elapsed|AllocTRES\n1|5|cpu=8,gres/gpu=2`
+    const text = `${title}\nSubmit_s|Elapsed_s|AllocTRES\n1|5|cpu=8,gres/gpu=2`
     t.deepEqual(read(t, text).jobs, ['4 - 1000 5000 - 1 2'])
   })
 
 test('a job whose cells resemble headings is not taken for the header', (t) => {
   t.deepEqual(read(t, 'Submitted,Elapsed,A,B,C\n15/03/2026,0:00:01,user1,job1,gpu').jobs, ['2 - 0 1000 - - -'])
-  t.deepEqual(read(t, 'submit,elapsed,a,b,c\nNA,NA,user1,job1,gpu\n5,1,,,').jobs, ['3 - 5000 1000 - - -'])
+  t.deepEqual(read(t, 'submit_s,elapsed_s,a,b,c\nNA,NA,user1,job1,gpu\n5,1,,,').jobs, ['3 - 5000 1000 - - -'])
 })
 
 test('dates in any notation mark a line as a job', (t) => {
@@ -121,9 +130,9 @@ test('dates in any notation mark a line as a job', (t) => {
 })
 
 test('a start and an end outrank an execution time, unless the scenario names it', (t) => {
-  const text = 'submit,start,end,execution_time\n1,2,12,80'
+  const text = 'submit_s,start_s,end_s,execution_time_s\n1,2,12,80'
   t.deepEqual(read(t, text).jobs, ['2 - 1000 10000 - - -'])
-  t.deepEqual(read(t, text, 'columns: {duration: execution_time}').jobs, ['2 - 1000 80000 - - -'])
+  t.deepEqual(read(t, text, 'columns: {duration: execution_time_s}').jobs, ['2 - 1000 80000 - - -'])
 })
 
 test("an older Batsim's processors are read like its resources", (t) => {
@@ -133,7 +142,7 @@ test("an older Batsim's processors are read like its resources", (t) => {
 })
 
 test('a row of totals, and a comment that looks like a job, are left out with a warning', (t) => {
-  const { jobs, warnings } = read(t, 'id,arrival,duration\na,1,5\n#N/A,2,5\n# one, two, three\nTotal,3,10')
+  const { jobs, warnings } = read(t, 'id,arrival_s,duration_s\na,1,5\n#N/A,2,5\n# one, two, three\nTotal,3,10')
   t.deepEqual(jobs, ['a - 1000 5000 - - -'])
   t.regex(warnings, /line 5 .* totals/)
   t.regex(warnings, /1 lines .* are comments .* line 3/)
@@ -191,11 +200,11 @@ test('units, clock times, decimal commas and named columns are understood', (t) 
 })
 
 for (const [text, key] of [
-  ['submit,duration\n02/03/2026,1', 'dates'],
-  ['submit,duration\n15/03/2026,1\n03/15/2026,1', 'dates'],
-  ['submit,duration\n15.03.26,1', 'dates'],
-  ['arrival,duration\n1,"3,600"', 'decimal'],
-  ['arrival;duration\n1;3.600', 'decimal']
+  ['submit,duration_s\n02/03/2026,1', 'dates'],
+  ['submit,duration_s\n15/03/2026,1\n03/15/2026,1', 'dates'],
+  ['submit,duration_s\n15.03.26,1', 'dates'],
+  ['arrival_s,duration_s\n1,"3,600"', 'decimal'],
+  ['arrival_s;duration_s\n1;3.600', 'decimal']
 ] as const)
   test(`${JSON.stringify(text)} is ambiguous without the key ${key}`, (t) => {
     const { message, hint } = t.throws(() => read(t, text), { instanceOf: UsageError })
@@ -204,16 +213,16 @@ for (const [text, key] of [
   })
 
 for (const [text, message] of [
-  ['submit,duration\n30 Feb 2026,1', /'30 Feb 2026' is not accepted/],
-  ['submit,duration\n2 Mar 2026 10:00 CET,1', /CET' is not accepted/],
+  ['submit,duration_s\n30 Feb 2026,1', /'30 Feb 2026' is not accepted/],
+  ['submit,duration_s\n2 Mar 2026 10:00 CET,1', /CET' is not accepted/],
   ['JobID     Submit\n----- ----------\n1     2026-03-0+', /fixed width/],
-  ['arrival,duration\n1,soon', /line 2, column duration: 'soon'/],
-  ['arrival,duration\n1,2,5', /line 2: it has 3 columns instead of 2/],
-  ['arrival,duration,gpus\n1,2', /line 2: it has 2 columns instead of 3/],
-  ['arrival,duration\n1,"3,600"', /thousands/],
+  ['arrival_s,duration_s\n1,soon', /line 2, column duration_s: 'soon'/],
+  ['arrival_s,duration_s\n1,2,5', /line 2: it has 3 columns instead of 2/],
+  ['arrival_s,duration_s,gpus\n1,2', /line 2: it has 2 columns instead of 3/],
+  ['arrival_s,duration_s\n1,"3,600"', /thousands/],
   ['when,duration\n1,2', /which of the columns when, duration/],
-  ['arrival\n1', /no durations/],
+  ['arrival_s\n1', /no durations/],
   ['1,2\n3,4', /columns have no names/],
-  ['arrival,duration\n9999,2', /no job for this run: 1 after the run/]
+  ['arrival_s,duration_s\n9999,2', /no job for this run: 1 after the run/]
 ] as const)
   test(`a trace is refused with ${message}`, (t) => void t.throws(() => read(t, text), { message }))

@@ -17,8 +17,6 @@ export interface TraceOptions extends Pick<Scenario, 'population' | 'phases'>, N
 /** Larger arrival times are dates, which count from the first one. */
 const MAX_RELATIVE_TIME_MS = 20 * 365 * 86_400_000
 
-/** Spreadsheets store dates as days since 1900. These are the years 1995 to 2036, if read as seconds. */
-const SERIAL_DATES_MS = [35_000_000, 50_000_000] as const
 /** `sacct` lists the steps of a job below it. */
 const SLURM_STEP = /^(.+)\.(?:batch|extern|interactive|\d+)$/
 
@@ -47,16 +45,8 @@ export function readJobTrace(file: string, text: string, options: TraceOptions):
       'choose another part of it with workload.jobs.trace.from, or change the phases or the population'
     )
   const { unused } = table
-  const lastMs = all.reduce((last, { atMs = 0 }) => Math.max(last, atMs), 0)
-  const mayBeDays =
-    options.dates !== 'spreadsheet' &&
-    table.columns.arrival?.unitMs === undefined &&
-    firstMs > SERIAL_DATES_MS[0] &&
-    lastMs < SERIAL_DATES_MS[1]
   const overLimit = jobs.filter(({ durationMs: ranMs = 0, limitMs = Infinity }) => ranMs > limitMs).length
   const warnings = [
-    mayBeDays &&
-      "the arrival times are read as seconds; if they are a spreadsheet's dates, save them like 2026-01-31 10:00:00, or set workload.jobs.trace.dates: spreadsheet",
     ...table.warnings,
     unused.length > 0 &&
       `the job trace has columns that are not used: ${unused.join(', ')}; workload.jobs.trace.columns can assign them`,

@@ -33,6 +33,8 @@ interface ShownNotation {
 type Parser = (cell: string, unitMs: number | undefined) => number | undefined
 
 const DAY_MS = 86_400_000
+/** A number that gives a date in these years is a Unix timestamp, whose size shows its unit. */
+const UNIX_TIMES_MS = [Date.UTC(1990), Date.UTC(2100)] as const
 /** How the Standard Workload Format and Slurm mark a missing value. */
 const MISSING = /^(-1([.,]0*)?|unknown|unlimited|invalid|partition_limit)$/i
 /** A duration as Slurm and pandas write it: `1-02:03:04` or `1 days 02:03:04`. */
@@ -80,9 +82,20 @@ function valuesOf(
       field === 'arrival' ? hint : `${hint}, or leave the column out with trace.columns.${field}: none`
     )
   }
+  const refuseUnitless = (field: Field, cell: string, otherwise = ''): void => {
+    if (columns[field]?.unitMs !== undefined || (numberOf(cell) ?? 0) <= 0) return
+    const heading = columns[field]?.heading
+    throw new UsageError(
+      `${where(field)} has no unit`,
+      `put it into the header row, like ${heading}_s, ${heading}_ms, ${heading}_min or ${heading}_h${otherwise}`
+    )
+  }
   const moment = (field: Field): number | undefined => {
     const parse: Parser = (cell, unitMs) => {
       const ms = parseTimestampMs(cell, dates === 'spreadsheet' ? DAY_MS : unitMs)
+      const isUnixTime = ms !== undefined && ms >= UNIX_TIMES_MS[0] && ms < UNIX_TIMES_MS[1]
+      if (dates !== 'spreadsheet' && !isUnixTime)
+        refuseUnitless(field, cell, "; for a spreadsheet's dates, set workload.jobs.trace.dates: spreadsheet")
       if (ms !== undefined) return ms
       const iso = isoDate(cell, dates === 'spreadsheet' ? undefined : dates, shown.order)
       if (iso !== undefined) return parseTimestampMs(iso, undefined)
@@ -91,9 +104,15 @@ function valuesOf(
         'set workload.jobs.trace.dates to day-first or month-first, or write dates like 2026-01-31T10:00:00Z'
       )
     }
-    return number(field, parse, 'write seconds or a date like 2026-01-31T10:00:00Z')
+    return number(field, parse, 'write a number or a date like 2026-01-31T10:00:00Z')
   }
-  const span = (field: Field): number | undefined => number(field, parseDurationMs, 'write seconds or HH:MM:SS')
+  const span = (field: Field): number | undefined => {
+    const parse: Parser = (cell, unitMs) => {
+      refuseUnitless(field, cell)
+      return parseDurationMs(cell, unitMs)
+    }
+    return number(field, parse, 'write a number or HH:MM:SS')
+  }
   const hasRun = columns.start === undefined || text('start') !== undefined || Boolean(span('duration'))
   const ranMs = columns.end === undefined ? NaN : (moment('end') ?? NaN) - (moment('start') ?? NaN)
   return {

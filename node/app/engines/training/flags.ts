@@ -18,8 +18,7 @@ export const TRAINING_FIELDS = {
   },
   maxTokens: {
     kind: kinds.integer(2, 1_048_576),
-    meaning:
-      'truncate examples to this length, and reserve memory for it (default: refuse examples above 4096)'
+    meaning: 'truncate examples to this length, and reserve memory for it (default: refuse examples above 4096)'
   },
   rank: {
     kind: kinds.integer(1, 512),

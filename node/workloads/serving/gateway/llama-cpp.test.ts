@@ -84,7 +84,11 @@ test('the lines of a batch are refused and marked too', async (t) => {
     JSON.stringify({ custom_id: `${at}`, method: 'POST', url: '/v1/responses', body: { model: 'chat', ...fields } })
   )
   const file = await client.files.create({ file: new File([lines.join('\n')], 'in.jsonl'), purpose: 'batch' })
-  let batch = await client.batches.create({ input_file_id: file.id, endpoint: '/v1/responses', completion_window: '24h' })
+  let batch = await client.batches.create({
+    input_file_id: file.id,
+    endpoint: '/v1/responses',
+    completion_window: '24h'
+  })
   while (!['completed', 'failed'].includes(batch.status)) batch = await client.batches.retrieve(batch.id)
   const lineIn = async (id = ''): Promise<unknown> => JSON.parse(await (await client.files.content(id)).text())
   t.like(await lineIn(batch.output_file_id), { response: { body: { status: 'incomplete' } } })
