@@ -122,17 +122,11 @@ test(`${NEEDS} a large file goes to the provider and back`, async (t) => {
   t.true(read('large/gpu/copy.bin').equals(content))
 })
 
-test(`${NEEDS} the owner removes a deputy, or its user, and its job ends`, async (t) => {
-  const removals = [
-    ['provider', 'deputies', 'remove', 'laptop'],
-    ['friend', 'remove', 'laptop']
-  ]
-  for (const removal of removals) {
-    await submit('doomed', '--working-dir=none', '--', GATED)
-    await lab.until('a lease', async () => (await leases()).length > 0)
-    await lab.host.ok(...removal)
-    await lab.until('the deletion', () => lab.deputyFolders().length === 0, 30_000)
-    await lab.until('the lease to end', async () => (await leases()).length === 0, 30_000)
-    t.deepEqual(await lab.deputies(), [])
-  }
+test(`${NEEDS} the owner removes a deputy, and its job ends`, async (t) => {
+  await submit('doomed', '--working-dir=none', '--', GATED)
+  await lab.until('a lease', async () => (await leases()).length > 0)
+  await lab.host.ok('provider', 'deputies', 'remove', 'laptop')
+  await lab.until('the deletion', () => lab.deputyFolders().length === 0, 30_000)
+  await lab.until('the lease to end', async () => (await leases()).length === 0, 30_000)
+  t.deepEqual(await lab.deputies(), [])
 })

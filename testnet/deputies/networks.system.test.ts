@@ -38,7 +38,8 @@ for (const { network, host, by, dismissal } of ROWS)
     await ben.ok('job', 'result', 'night', '--output', 'night')
     t.is(readFileSync(join(ben.place.project, 'night', provider, 'answer.txt'), 'utf8'), '42\n')
     await lab.machine(by).ok(...dismissal.map((word) => word.replace('PEER', peer)))
-    await lab.until('the deletion', () => lab.deputyFolders().length === 0, 60_000)
+    await lab.until('the deputy to stop', () => lab.deputyPids().length === 0, 60_000)
+    t.is(lab.deputyFolders().length, 1)
   })
 
 stageTest(`${STAGE_NEEDS} the laptop, the host and the provider are each behind NAT`, async (t) => {

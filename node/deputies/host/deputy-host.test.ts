@@ -297,15 +297,19 @@ test('a deputy that was turned off continues with the mandate that came meanwhil
   t.like(bench.arguments.get(ControlPath.start), { mandate: { only: 'mine' } })
 })
 
-test('a setting does not delete the deputy of a member who was once a friend', async (t) => {
+test("a removed member's deputy returns if that is undone, and is otherwise deleted on its usual day", async (t) => {
   const bench = new Bench(t)
-  bench.friends.push('ben')
   await bench.use('ben')
-  bench.friends.pop()
-  await bench.pass(0)
-  bench.config.deputies = 'off'
-  await bench.pass(0)
-  t.true(bench.has('ben'))
+  bench.removed = ['ben']
+  await bench.pass(13 * DAY_MS)
+  bench.removed = []
+  t.is(await bench.refusal('session', 'ben'), undefined)
+  bench.removed = ['ben']
+  await bench.pass(14 * DAY_MS - 1)
+  t.is(await bench.refusal('session', 'ben'), 'off')
+  t.deepEqual([bench.has('ben'), bench.sandboxes.size], [true, 0])
+  await bench.pass(1)
+  t.false(bench.has('ben'))
 })
 
 test('a removal that fails is repeated', async (t) => {
@@ -333,9 +337,9 @@ const ENDINGS: Array<[string, string, (bench: Bench) => unknown, 'deleted' | 'st
   ['the owner removes it', 'anna', async (bench) => await bench.host.remove('anna'), 'deleted'],
   ['the owner names the member', 'ben', async (bench) => await bench.host.remove('ben'), 'deleted'],
   ['the owner names member:NAME', 'ben', async (bench) => await bench.host.remove('member:ben'), 'deleted'],
-  ['the friend is removed', 'anna', (bench) => bench.friends.pop(), 'deleted'],
-  ['the member is removed', 'ben', (bench) => bench.removed.push('ben'), 'deleted'],
-  ['the member is banned', 'ben', (bench) => bench.banned.push('ben'), 'deleted'],
+  ['the friend is removed', 'anna', (bench) => bench.friends.pop(), 'stopped'],
+  ['the member is removed', 'ben', (bench) => bench.removed.push('ben'), 'stopped'],
+  ['the member is banned', 'ben', (bench) => bench.banned.push('ben'), 'stopped'],
   ['deputies are turned off', 'anna', (bench) => (bench.config.deputies = 'off'), 'stopped'],
   ['only friends are allowed', 'ben', (bench) => (bench.config.deputies = 'friends'), 'stopped'],
   ['the host changes its network', 'anna', (bench) => (bench.config.network = 'other'), 'stopped']

@@ -21,7 +21,7 @@ import {
   SERVICE_KEY,
   type Terms
 } from '../wire.ts'
-import { isDismissed, type Role, roleOf } from './access.ts'
+import { refusalOf } from './access.ts'
 import { HostedDeputy, type HostedDeputyOptions } from './hosted-deputy.ts'
 import type { HostedDeputies, HostedDeputyView } from './schema.ts'
 import { OLDEST_RELEASE } from '../../core/release.ts'
@@ -77,15 +77,11 @@ export class DeputyHost {
       if (this.#removals.has(user)) return
       deputy.noteUptime()
       if (this.#isOutdated(user)) deputy.keepForUpdate()
-      // A former friend who is still a member must not look dismissed when the setting changes later.
-      const role = roleOf(this.#options.node, user)
-      const isHere = deputy.record.network === this.#config.network
-      if (isHere && typeof role === 'string' && role !== deputy.record.role) deputy.amend({ role })
       const { record } = deputy
       const mayRun = this.#hindrance(user, deputy) === undefined
       // After a long downtime of this machine, work that was waiting continues.
       const isExpired = this.#now() >= deputy.deletesAt && !(mayRun && record.isActive && deputy.problem === undefined)
-      if (record.isRemoved === true || isExpired || isDismissed(this.#options.node, user, record))
+      if (record.isRemoved === true || isExpired)
         return await this.#remove(user)
       await (mayRun ? deputy.tick() : deputy.stop())
     }
@@ -135,11 +131,11 @@ export class DeputyHost {
     connection.on('error', () => {})
     const respond = (response: HostResponse): void => void connection.resume().end(encodeJsonLine(response))
     try {
-      const role = roleOf(this.#options.node, user)
+      const denial = refusalOf(this.#options.node, user)
       const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-      if (typeof role !== 'string' && !this.#deputies.has(user)) {
+      if (denial !== undefined && !this.#deputies.has(user)) {
         await readOneLine(connection, signal, MAX_STRANGER_CHARS).catch(() => {})
-        return respond({ refusal: role })
+        return respond({ refusal: denial })
       }
       const request = RequestSchema.safeParse(await readOneLine(connection, signal, MAX_LINE_CHARS)).data
       if (request === undefined)
@@ -163,15 +159,15 @@ export class DeputyHost {
     if (request.type === 'logout') return await this.#logOut(user)
     const problem = await this.#sandboxProblem()
     if (request.type === 'use') await this.#removals.get(user)
-    const role = roleOf(this.#options.node, user)
+    const denial = refusalOf(this.#options.node, user)
     const known = this.#deputies.get(user)
     const isKept = known !== undefined && known.record.isRemoved !== true
     // A deputy that cannot run now must obey her latest bans when it continues.
-    const isHeld = isKept && (typeof role !== 'string' || problem !== undefined || this.#isOutdated(user))
+    const isHeld = isKept && (denial !== undefined || problem !== undefined || this.#isOutdated(user))
     if (isHeld && 'mandate' in request && known.record.network === this.#config.network)
       known.amend({ mandate: request.mandate })
     // To the user, `not-allowed` means that her deputy is gone.
-    if (typeof role !== 'string') return { refusal: isKept ? { ...role, code: 'off' } : role }
+    if (denial !== undefined) return { refusal: isKept ? { ...denial, code: 'off' } : denial }
     if (this.#isOutdated(user))
       return refusal(
         'failed',
@@ -185,7 +181,7 @@ export class DeputyHost {
     if (known === undefined && this.#deputies.size >= this.#config.maxDeputies)
       return refusal('full', `already runs as many deputies as its owner allows (${this.#config.maxDeputies})`)
     if (request.type === 'offer') return { terms: this.#termsFor(user) }
-    return await this.#sync(user, role, request)
+    return await this.#sync(user, request)
   }
 
   /** Only the deputy can delete its files, so one that may not run cannot log out. */
@@ -199,14 +195,13 @@ export class DeputyHost {
 
   async #sync(
     user: PeerId,
-    role: Role,
     { type, mandate }: Extract<HostRequest, { mandate: unknown }>
   ): Promise<HostResponse> {
     const known = this.#deputies.get(user)
     if (known?.record.isRemoved === true) return refusal('failed', 'is still deleting your former deputy; try again')
     if (known === undefined) makeFolderSync(join(this.#folder, user), 0o700)
     const deputy = known ?? this.#add(user)
-    deputy.note({ role, mandate, ...(known === undefined && { isActive: false }) })
+    deputy.note({ mandate, ...(known === undefined && { isActive: false }) })
     if (type === 'sync') await deputy.refresh()
     const { usedBytes, report, isActive } = deputy.record
     const { problem, isRunning } = deputy
@@ -260,8 +255,8 @@ export class DeputyHost {
   /** Why the owner's settings keep a deputy from running. */
   #hindrance(user: PeerId, { record }: HostedDeputy): string | undefined {
     if (record.network !== this.#config.network) return `it belongs to the network ${record.network}`
-    const role = roleOf(this.#options.node, user)
-    return typeof role === 'string' ? undefined : `this machine ${role.message}`
+    const denial = refusalOf(this.#options.node, user)
+    return denial && `this machine ${denial.message}`
   }
 
   /** Only the full sandbox has a user, a network and a memory limit for each deputy. */

@@ -110,7 +110,7 @@ export class HostedDeputy {
   }
 
   /** Stores news that is no contact, and so does not delay its deletion. */
-  amend(changes: Pick<Partial<DeputyRecord>, 'role' | 'mandate'>): void {
+  amend(changes: Pick<Partial<DeputyRecord>, 'mandate'>): void {
     this.#update(changes)
   }
 

@@ -9,7 +9,6 @@ import { DeputyReportSchema } from '../report.ts'
 
 const RecordSchema = z.object({
   network: z.string(),
-  role: z.enum(['friend', 'member']).optional(),
   /** The user sends it with each request, so one of another release may be dropped. */
   mandate: MandateSchema.optional().catch(undefined),
   createdAt: Count,
