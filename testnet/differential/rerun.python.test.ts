@@ -249,9 +249,7 @@ async function pipelineAfterEdits(t: ExecutionContext, seed: number): Promise<vo
     }
     world.executed()
     const found = Object.entries(resultsIn(output)).map(([path, text]) => [path.replace(/\/j-\d+/, ''), text] as const)
-    // The result of train may be with its provider alone while evaluate reads it.
-    const isAway = names.includes('evaluate') && !found.some(([path]) => path.startsWith('train'))
-    const files = Object.entries(expected).filter(([path]) => !(isAway && path.startsWith('train')))
+    const files = Object.entries(expected)
     t.deepEqual(
       {
         state: view.state,

@@ -40,7 +40,7 @@ const TABLE = {
   step: {
     directory: 'pipelines',
     start(work) {
-      // With a reader, the step's result would stay at its provider.
+      // With a reader, the step's provider would keep its result too.
       const reader = { command: 'ls', data: { input: `job:${work.name}` } }
       return { args: ['run', FILE], file: { name: work.name, steps: { [work.name]: jobOf(work), reader } } }
     },

@@ -65,6 +65,7 @@ ray: none
 memory: 800MB
 steps:
   make:
+    result: provider
     command: [python, -c, "import os; open(os.environ['SWARM_OUTPUT'] + '/a.bin', 'wb').write(os.urandom(3 << 20))"]
   read:
     command: [python, -c, "import os; print(len(open(os.environ['SWARM_DATA'] + '/made/a.bin', 'rb').read()))"]

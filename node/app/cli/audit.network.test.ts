@@ -134,7 +134,7 @@ test('a download does not release a result that a later step has yet to read', a
   const swarm = await cliOf(t, node)
   const step = 'command: [echo], forget: true, cpus: 1, memory: 256MB'
   const file = `steps:
-  one: {${step}}
+  one: {${step}, result: provider}
   two: {${step}, after: [one], env: {STAY: '1'}}
   three: {${step}, after: [two], data: {one: 'job:one'}}`
   const run = swarm('run steps.yaml', { 'steps.yaml': file })
@@ -145,6 +145,7 @@ test('a download does not release a result that a later step has yet to read', a
   ended.resolve(0)
   t.is((await run).code, 0)
   t.is(node.jobs().length, 3)
+  t.is((await swarm(`job result ${job} --output late`)).code, 0)
   await untilAll(node, job, 'confirmed')
 })
 

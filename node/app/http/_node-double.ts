@@ -388,8 +388,7 @@ export function createNodeDouble(): NodeDouble {
       names: async () => node.state.sets.map(({ name }) => name),
       where: async (name) => ({ name, sinceAt: 1, holders: [] }),
       forget: async () => {},
-      ofJob: async () => [],
-      releaseResult: async () => {}
+      ofJob: async () => []
     },
     data: {
       list: async () => ({ sets: node.state.sets, cache: { usedBytes: 0, maxBytes: 1 } }),

@@ -64,11 +64,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const workloadOptions = { node, dataDir, maxArchiveBytes: () => node.provider.view().settings.maxArchiveBytes }
   const studies = new Studies({ ...workloadOptions, python })
   const maps = new Maps(workloadOptions)
-  const steps = new Steps({
-    ...workloadOptions,
-    maps,
-    releaseResult: async (...args) => await node.audit.releaseResult(...args)
-  })
+  const steps = new Steps({ ...workloadOptions, maps })
   const services = new Services({ ...workloadOptions, webOrigins })
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))

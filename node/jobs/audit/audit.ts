@@ -15,7 +15,7 @@ export interface DatasetTrail extends Omit<DatasetTrailJson, 'holders'> {
   holders: HolderView[]
 }
 
-export type AuditNode = Pick<Audit, 'names' | 'where' | 'forget' | 'ofJob' | 'releaseResult'>
+export type AuditNode = Pick<Audit, 'names' | 'where' | 'forget' | 'ofJob'>
 
 export type AuditOptions = DeletionRequestsOptions & PastJobs & { library: Pick<DataLibrary, 'names'> }
 
@@ -79,11 +79,6 @@ export class Audit {
     await trail.settled()
     const entry = await trail.get(job)
     return entry === undefined ? [] : await this.#holderViews(entry)
-  }
-
-  /** Allows deleting a result that the job's provider stores. Until it is released, such a result defers deletion. */
-  async releaseResult(job: JobId, isReleased: boolean = true): Promise<void> {
-    await this.#options.trail.releaseResult(job, isReleased)
   }
 
   async #entriesOf(name: string): Promise<TrailEntry[]> {

@@ -16,7 +16,7 @@ export interface TrailEntry {
   /** The job is older than the audit trail, so it may have had more holders. */
   isFromHistory: boolean
   isDeletionRequested: boolean
-  /** Whether the result stored on the provider may be deleted: it has been downloaded, or no pipeline step needs it. */
+  /** Whether the result stored on the provider may be deleted: it has been downloaded, and no pipeline step needs it. */
   isResultReleased?: boolean
   /** The directory of that result's latest download. */
   downloadedTo?: string

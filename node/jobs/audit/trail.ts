@@ -122,8 +122,8 @@ export class Trail {
     await write.finally(() => this.#writes.delete(write))
   }
 
-  async releaseResult(job: JobId, isResultReleased: boolean): Promise<void> {
-    await this.update(job, (entry) => entry && { ...entry, isResultReleased })
+  async releaseResult(job: JobId): Promise<void> {
+    await this.update(job, (entry) => entry && { ...entry, isResultReleased: true })
   }
 
   async #observe(job: Job, at: number): Promise<void> {

@@ -49,14 +49,6 @@ export function isWanted({ name, job }: StepDependencies, all: readonly StepDepe
 }
 
 /**
- * Whether a step's result must be on this machine for later steps. Maps write their results locally, and read their
- * inputs locally.
- */
-export function isNeededLocally({ name, map }: StepDependencies, all: readonly StepDependencies[]): boolean {
-  return map !== undefined || all.some((other) => other.map !== undefined && resultsReadBy(other).includes(name))
-}
-
-/**
  * Checks for duplicate names, cycles and unknown dependencies.
  * @param jobExists whether an earlier job has this name or ID
  * @throws WorkloadError ORDER

@@ -22,7 +22,6 @@ import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './s
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
 import type { StepPrograms } from './step-programs.ts'
-import { storedResults } from './stored-results.ts'
 import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
@@ -32,8 +31,6 @@ export interface StepRunOptions {
     SwarmNode,
     'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'findAwaited' | 'result' | 'costs'
   >
-  /** Reports whether an intermediate result is no longer needed by any step. A re-run can need it again. */
-  releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined
   maps: StepMaps
   folders: StepFolders
   folder: WorkloadFolder<StepsSetup>
@@ -142,7 +139,6 @@ export class StepRun implements Run<StepsView> {
           after: dependenciesOf(step, steps)
         }))
       )
-      await this.#releaseResults()
       const failedStepName = steps.find(({ phase }) => phase === StepPhase.failed || phase === StepPhase.stopped)?.name
       await this.#state.changeWithRetry((state) => {
         const updatedSteps = state.steps.map((step): SavedStep => {
@@ -161,13 +157,6 @@ export class StepRun implements Run<StepsView> {
       await stopWork(this.#options, unneeded)
       if (this.setup.end !== undefined) void this.leave()
     })
-  }
-
-  async #releaseResults(): Promise<void> {
-    for (const { job, isIntermediate, isNeeded } of storedResults(this.setup.steps)) {
-      // A failed write must not stop the pipeline.
-      if (isIntermediate || isNeeded) await this.#options.releaseResult?.(job, !isNeeded).catch(() => {})
-    }
   }
 
   #markStarted(step: SavedStep): SavedStep {

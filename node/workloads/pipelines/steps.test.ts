@@ -16,7 +16,8 @@ function stepOf(dir: string, text: string): StepsSubmission['steps'][number] {
   const [, name = '', program = '', reads, after] = /^(\w+)(?:: ([^<,]+?))?(?: < (\w+))?(?:, (\w+))?$/.exec(text) ?? []
   const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
   const limit = name === 'limited' ? { maxCostMicro: 5_000_000 } : {}
-  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0, ...limit }
+  const result = name === 'away' ? 'provider' : undefined
+  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0, result, ...limit }
   return { name, after: after === undefined ? [] : [after], job, dir, env: {} } as never
 }
 
@@ -42,12 +43,10 @@ function setUp(t: ExecutionContext) {
     findNamed: async (word: string) => (word === 'earlier' ? 'j-earlier' : undefined),
     result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] })
   }
-  const released = new Map<string, boolean>()
   const open = (): Steps => {
     const made = new Steps({
       node: Object.assign(node, more) as unknown as StepsOptions['node'],
       maps: undefined as never,
-      releaseResult: async (job, isReleased) => void released.set(job, isReleased),
       dataDir: join(top, 'data'),
       maxArchiveBytes: () => 1e6
     })
@@ -61,7 +60,6 @@ function setUp(t: ExecutionContext) {
   const stage = {
     node,
     refused,
-    released,
     top,
     open,
     steps: open(),
@@ -100,7 +98,7 @@ test('a step reads the result of the job before, and the same steps again repeat
   // The first two steps start at once, in any order.
   const path = `job:${node.jobs().find(({ name }) => name === 'prepare')?.job}`
   t.like(node.submitted[2], { name: 'train', result: 'here', data: [{ name: 'input', path }] })
-  t.is(node.submitted.find(({ name }) => name === 'prepare')?.result, 'provider')
+  t.is(node.submitted.find(({ name }) => name === 'prepare')?.result, 'both')
   end('train', 'failed')
   const failed = await until('done failed skipped done')
   t.deepEqual([failed.state, failed.steps[2]?.reason], ['failed', 'train did not succeed'])
@@ -116,19 +114,18 @@ test('a step reads the result of the job before, and the same steps again repeat
   t.regex(submitted(), /^(prepare apart|apart prepare) train train tell train$/)
 })
 
-test('a re-run holds an intermediate result again, until its reader succeeds or the pipeline is removed', async (t) => {
-  const { steps, released, begin, until, end } = setUp(t)
-  const expectHeld = async (isHeld: boolean): Promise<void> =>
-    void t.deepEqual([[...released], await steps.needsResult('j-1')], [[['j-1', !isHeld]], isHeld])
-  await begin('prepare', 'train < prepare')
+test('a re-run holds a result on its provider again, until its reader succeeds or the pipeline is removed', async (t) => {
+  const { steps, begin, until, end } = setUp(t)
+  const expectHeld = async (isHeld: boolean): Promise<void> => void t.is(await steps.needsResult('j-1'), isHeld)
+  await begin('away', 'train < away')
   await until('running waiting')
-  end('prepare')
+  end('away')
   await until('done running')
   await expectHeld(true)
   end('train')
   await until('done done')
   await expectHeld(false)
-  await begin('prepare', 'train: other.py < prepare')
+  await begin('away', 'train: other.py < away')
   await until('done running', 3)
   await expectHeld(true)
   end('train', 'failed')
@@ -140,12 +137,12 @@ test('a re-run holds an intermediate result again, until its reader succeeds or 
 
 test('a result that its provider did not keep counts as downloaded', async (t) => {
   const { node, top, steps, begin, until, end } = setUp(t)
-  const folder = join(top, 'results', 'prepare')
+  const folder = join(top, 'results', 'away')
   const result = async () => ({ log: join(folder, 'log.txt'), providers: [{ folder, missing: false, reason: '' }] })
   Object.assign(node, { result })
-  await begin('prepare', 'train < prepare')
+  await begin('away', 'train < away')
   await until('running waiting')
-  end('prepare')
+  end('away')
   await until('done running')
   t.false(await steps.needsResult('j-1'))
 })

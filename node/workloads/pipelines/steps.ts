@@ -12,19 +12,18 @@ import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
 import { priceLimitOf } from '../base/reruns/identity.ts'
-import { checkOrder, isNeededLocally, isWanted } from './order.ts'
+import { checkOrder, resultsReadBy } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
 import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
 import { StepPrograms } from './step-programs.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
-import { storedResults } from './stored-results.ts'
 import { viewOf } from './view.ts'
 import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
 
-export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
+export interface StepsOptions {
   node: StepRunOptions['node'] & PinningNode & RulesNode
   maps: Maps
   dataDir: string
@@ -111,17 +110,18 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const folder = this.folder(name)
       // A damaged pipeline cannot be resumed, and must not block downloads.
       const setup = this.get(name)?.setup ?? (await folder.read().catch(() => undefined))
-      if (storedResults(setup?.steps ?? []).some((result) => result.job === job && result.isNeeded)) return true
+      const steps = setup?.steps ?? []
+      const source = steps.find(({ jobId }) => jobId === job)
+      if (source?.isOnlyAtProvider !== true) continue
+      if (steps.some((step) => step.phase !== StepPhase.done && resultsReadBy(step).includes(source.name))) return true
     }
     return false
   }
 
-  /** Removes the maps of the pipeline's steps, and lets requested deletions of intermediate results go ahead. */
+  /** Removes the maps of the pipeline's steps. */
   protected override async clear(name: string): Promise<void> {
     const { steps } = await this.read(name)
     for (const step of steps) if (step.map !== undefined) await this.#maps(name).remove(step)
-    for (const { job, isIntermediate } of storedResults(steps))
-      if (isIntermediate) await this.#options.releaseResult?.(job, true)
   }
 
   /** Stops the steps' maps first, or they would replace their workers. */
@@ -137,7 +137,6 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       setup,
       maps: this.#maps(setup.name),
       folders: this.#folders(setup),
-      releaseResult: this.#options.releaseResult,
       programs: this.#programs(setup.name),
       onChange: () => this.changes.tell()
     })
@@ -161,7 +160,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
         !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
-        (await this.#hasResult(submission, previous, isWanted(step, packed) || isNeededLocally(step, packed)))
+        (await this.#hasResult(submission, previous, step.job.result !== 'provider'))
       // A map reruns only missing or changed pieces, so it keeps its output directory.
       const folder = step.map !== undefined && previous?.map !== undefined ? { output: previous.output } : {}
       // A job that keeps running keeps its price ceiling (`prices`), and so does a step for which no provider has

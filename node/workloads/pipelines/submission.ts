@@ -1,7 +1,7 @@
 /** Builds the job submission for a pipeline step. */
 import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import { isNeededLocally, resultsReadBy } from './order.ts'
+import { resultsReadBy } from './order.ts'
 import { withoutDefaultVolume } from '../../lease/volumes/spec.ts'
 import type { SavedStep } from './setup.ts'
 import { PROVIDER_WAIT_MS } from '../../../protocol/limits.ts'
@@ -18,7 +18,7 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
     data: dataOf(step, steps),
     source: { archive },
     after: after.filter((other) => !steps.some((one) => one.name === other)),
-    result: job.result ?? (isNeededLocally(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
+    result: job.result ?? (isRead ? 'both' : 'here'),
     waitMs: job.waitMs > 0 ? job.waitMs : PROVIDER_WAIT_MS,
     volume: withoutDefaultVolume(job),
     notify: job.notify ?? []

@@ -18,7 +18,7 @@ export async function trackStoredResult(
     if (row.keptUntilAt === undefined) continue
     if (output !== undefined && row.folder !== '' && !row.missing && row.reason === '') {
       await trail.update(job, (entry) => entry && { ...entry, downloadedTo: row.folder, resultGoneAt: undefined })
-      if (!isStillNeeded) await trail.releaseResult(job, true)
+      if (!isStillNeeded) await trail.releaseResult(job)
     }
     await trail.settled()
     const entry = await trail.get(job)
