@@ -62,6 +62,21 @@ test('a piece that fails is tried twice and set aside with its log, and the othe
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '1\n2\n3\n5\n6\n')
 })
 
+test('a piece that outlasts the time limit of two workers fails', async (t) => {
+  const { begin, ended, node, output } = setUp(t)
+  const starts = join(output, '..', 'starts')
+  node.room = 1
+  writeFileSync(starts, '')
+  await begin(['1..1'], ['sh', '-c', `printf x >> ${starts}; while [ -e ${starts} ]; do sleep 1; done`, '{}'])
+  for (const count of [1, 2]) {
+    t.true(await until(() => statSync(starts).size === count, 120_000))
+    for (const { job, phase } of node.jobs()) if (phase === 'running') node.end(job, 'term-over')
+  }
+  const { failed, failures } = await ended()
+  t.is(failed, 1)
+  t.regex(failures[0]?.reason ?? '', /raise --max-time/)
+})
+
 test('the same command again does only what is missing or has changed', async (t) => {
   const { write, begin, ended, output } = setUp(t)
   const runs = join(output, '..', 'runs')

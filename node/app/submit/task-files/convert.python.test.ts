@@ -239,6 +239,14 @@ test('Slurm: an array is a map whose pieces write their own logs', async (t) => 
   t.is(readFileSync(`${task.file}.0/logs/004.txt`, 'utf8'), '4 3 {}\n')
 })
 
+test("Slurm: an array's workers may run as long as one task, and at least a day", (t) => {
+  const hours = ['1:00:00', '3-00'].map((time) => {
+    const [step] = readStepsFile(printed(converted(t, `#SBATCH -a 1-2 -t ${time}\ntrue`)), {}, {}).steps
+    return (step?.job.needs.termMs ?? 0) / 3_600_000
+  })
+  t.deepEqual(hours, [24, 72])
+})
+
 test('SkyPilot: unquoted booleans are spelled as in Python', (t) => {
   const { job } = converted(t, 'run: x\nenvs: {A: true, B: "true", C: no, D: none}')
   t.deepEqual(job.env, { A: 'True', B: 'true', C: 'False', D: 'none' })

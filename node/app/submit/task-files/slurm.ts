@@ -2,6 +2,8 @@
 import { basename, relative } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
+import { DEFAULT_TERM_MS } from '../../../../protocol/limits.ts'
+import { MINUTE_MS } from '../../../core/text/duration.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { shellWord } from '../../format/text.ts'
 import { readAs } from '../job/values.ts'
@@ -147,7 +149,7 @@ function convertGpus(task: Conversion, { options, at }: BatchScript, tasksOnNode
   return gpus
 }
 
-/** A map worker runs many array tasks, so their time limit is passed to each task instead of being set on the job. */
+/** A map worker runs many array tasks, so their time limit is passed to each task, and can only raise the job's. */
 function convertTime(task: Conversion, { options: { time }, at }: BatchScript): string[] {
   const { maxTime } = task.typed.flags
   if (maxTime !== undefined)
@@ -155,9 +157,8 @@ function convertTime(task: Conversion, { options: { time }, at }: BatchScript): 
   if (time === undefined || task.isOverridden('maxTime')) return []
   const minutes = limitMinutes(time)
   if (!(minutes > 0)) return task.refuse(at('time'), 'a job needs a time limit; pass one, such as --max-time 12h') ?? []
-  if (task.map !== undefined) return [`--seconds=${minutes * 60}`]
-  task.set('maxTime', at('time'), `${minutes}m`)
-  return []
+  if (task.map === undefined || minutes * MINUTE_MS > DEFAULT_TERM_MS) task.set('maxTime', at('time'), `${minutes}m`)
+  return task.map === undefined ? [] : [`--seconds=${minutes * 60}`]
 }
 
 function convertSignal(task: Conversion, { options: { signal, time }, at, text }: BatchScript): string[] {

@@ -178,6 +178,10 @@ export class Replica {
     return this.#state === ReplicaState.silent && this.#isProviderUnreachable
   }
 
+  get isTermEnding(): boolean {
+    return this.#isTermEnding
+  }
+
   /** Whether it should be replaced, because its provider will not run it much longer. */
   get isExpiring(): boolean {
     return this.#isTermEnding || this.#isProviderLeaving

@@ -30,6 +30,7 @@ const STARTUP_TIMEOUT_MS = 120_000
 /** How long pieces are held back after a node restart for a worker that has not reported. */
 const REPORT_WAIT_MS = 60_000
 const CRASHED_JOB_REASON = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
+const TOO_LONG_REASON = "it did not end within its worker's time limit: raise --max-time, or use smaller pieces"
 const WRONG_RESULTS_REASON = 'its results were wrong'
 /** The map fails after this many consecutive workers were dropped. */
 const MAX_DROPPED_WORKERS = 3
@@ -85,6 +86,7 @@ interface ConnectedWorker {
   provider: string
   disconnect: AbortController
   done: number
+  hasAnswered: boolean
   /** A dummy in-flight request, which keeps the job from being stopped while it has pieces. */
   inFlight: InFlightRequest | undefined
 }
@@ -303,13 +305,14 @@ export class Workers {
       onAnswers: async (answers) => {
         if (answers.length > 0) {
           this.#droppedInARow = 0
+          linked.hasAnswered = true
           await onAnswers({ job: replica.id, provider }, answers)
           linked.done += answers.filter(({ exit }) => exit === 0).length
         }
         this.#resumedJobs.delete(replica.id)
       }
     })
-    const linked: ConnectedWorker = { link, replica, provider, disconnect, done: 0, inFlight: undefined }
+    const linked: ConnectedWorker = { link, replica, provider, disconnect, done: 0, hasAnswered: false, inFlight: undefined }
     this.#linked.set(replica.id, linked)
     this.#started.add(replica.id)
     void link.pollResults()
@@ -342,7 +345,7 @@ export class Workers {
 
   /** @param fault set if the worker's current piece may have caused the failure, with the reason */
   #unlink(
-    { link, replica, provider, disconnect: disconnectController, inFlight }: ConnectedWorker,
+    { link, replica, provider, disconnect: disconnectController, inFlight, hasAnswered }: ConnectedWorker,
     fault?: string
   ): void {
     link.noteLoss()
@@ -350,11 +353,12 @@ export class Workers {
     inFlight?.end()
     this.#linked.delete(replica.id)
     const { node, dispatcher, onLost } = this.#options
-    const piece = dispatcher.leave(
-      replica.id,
-      fault !== undefined || PIECE_FAULT_CAUSES.includes(node.job(replica.id).outcome?.cause)
-    )
-    if (piece !== undefined) onLost(piece, provider, fault ?? CRASHED_JOB_REASON)
+    const cause = node.job(replica.id).outcome?.cause
+    // Only a worker's first piece has had the whole term. A later one may fit into another worker's.
+    const isTooLong = !hasAnswered && (replica.isTermEnding || cause === EndCause.termOver)
+    const hasCrashed = PIECE_FAULT_CAUSES.includes(cause)
+    const piece = dispatcher.leave(replica.id, fault !== undefined || hasCrashed || isTooLong)
+    if (piece !== undefined) onLost(piece, provider, fault ?? (hasCrashed ? CRASHED_JOB_REASON : TOO_LONG_REASON))
   }
 
   #updateInFlight(linked: ConnectedWorker): void {
