@@ -367,7 +367,7 @@ test('a logout wakes an idle deputy', async (t) => {
   t.deepEqual(bench.calls.slice(-2), [ControlPath.start, ControlPath.logout])
 })
 
-test('beyond its quota, a deputy loses its network, and then stops', async (t) => {
+test('beyond its quota, a deputy loses its network, and then runs only for its user', async (t) => {
   const bench = new Bench(t)
   bench.work.isBusy = true
   await bench.use()
@@ -382,8 +382,15 @@ test('beyond its quota, a deputy loses its network, and then stops', async (t) =
   t.deepEqual(await store(1.375), [false, 1])
   t.deepEqual(await store(0.5), [true, 1])
   t.deepEqual(await store(2), [false, 0])
-  t.is(await bench.refusal('session'), 'failed')
-  t.is(await bench.refusal('logout'), 'failed')
+  t.deepEqual(await store(2), [false, 0], 'its work does not start it')
+  const { response, session } = await bench.ask('session')
+  t.is(response.refusal, undefined)
+  t.deepEqual(await store(2), [false, 1], 'a download may take long')
+  session?.destroy()
+  t.deepEqual(await store(0.5), [true, 1])
+  writeFileSync(join(home, 'result'), Buffer.alloc(2 * 2 ** 20, 1))
+  await bench.pass(MINUTE_MS)
+  t.is(bench.sandboxes.size, 1, 'it has time to make room')
 })
 
 test('a deputy with a damaged record says why it waits, and is deleted if its user never returns', async (t) => {

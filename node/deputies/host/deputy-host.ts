@@ -81,8 +81,7 @@ export class DeputyHost {
       const mayRun = this.#hindrance(user, deputy) === undefined
       // After a long downtime of this machine, work that was waiting continues.
       const isExpired = this.#now() >= deputy.deletesAt && !(mayRun && record.isActive && deputy.problem === undefined)
-      if (record.isRemoved === true || isExpired)
-        return await this.#remove(user)
+      if (record.isRemoved === true || isExpired) return await this.#remove(user)
       await (mayRun ? deputy.tick() : deputy.stop())
     }
     const reviews = [...this.#deputies].map(async ([user, deputy]) => await reviewOne(user, deputy))
@@ -193,10 +192,7 @@ export class DeputyHost {
     return {}
   }
 
-  async #sync(
-    user: PeerId,
-    { type, mandate }: Extract<HostRequest, { mandate: unknown }>
-  ): Promise<HostResponse> {
+  async #sync(user: PeerId, { type, mandate }: Extract<HostRequest, { mandate: unknown }>): Promise<HostResponse> {
     const known = this.#deputies.get(user)
     if (known?.record.isRemoved === true) return refusal('failed', 'is still deleting your former deputy; try again')
     if (known === undefined) makeFolderSync(join(this.#folder, user), 0o700)

@@ -29,11 +29,13 @@ const MAX_SESSIONS = 32
 const OUTAGE_MS = 2 * DAY_MS
 const GRACE_MS = 3 * DAY_MS
 /**
- * The quota refuses only new work, so results may exceed it. At the first factor a deputy loses its network, and its
- * user can still download. At the second it does not run.
+ * The quota refuses only new work, so results may exceed it. At the first factor a deputy loses its network. At
+ * the second it runs only for its user's commands, so that she can always download and delete.
  */
 const OFFLINE_FACTOR = 1.25
 const STOPPED_FACTOR = 1.5
+/** How long a deputy beyond `STOPPED_FACTOR` may take to unpack a result, and to delete downloaded ones. */
+const CLEANUP_MS = 2 * MINUTE_MS
 const NO_MANDATE = "it waits for its user's machine"
 
 export type Sandbox = Pick<DeputySandbox, 'ended' | 'stop'> & {
@@ -63,6 +65,8 @@ export class HostedDeputy {
   #usedAt = 0
   #reportedAt = 0
   #measureAt = 0
+  /** When it last started, had a session, or was below `STOPPED_FACTOR`. */
+  #toleratedAt = 0
   #failure: { reason: string; count: number; retryAt: number } | undefined
   #isClosed = false
   /** Set once its removal no longer needs a sandbox. */
@@ -83,7 +87,6 @@ export class HostedDeputy {
 
   /** Why it does not run although it should, or has no network. */
   get problem(): string | undefined {
-    if (this.#exceeds(STOPPED_FACTOR)) return 'it stores far more than its quota'
     if (this.#exceeds(OFFLINE_FACTOR)) return 'it exceeds its quota, and has no network until results are downloaded'
     if (this.#record.mandate === undefined) return NO_MANDATE
     return this.isRunning ? undefined : this.#failure?.reason
@@ -138,6 +141,7 @@ export class HostedDeputy {
       this.#sessions++
       return stream.once('close', () => {
         this.#sessions--
+        this.#toleratedAt = this.#options.monoMs()
         this.#usedAt = this.#options.monoMs()
       })
     })
@@ -186,7 +190,8 @@ export class HostedDeputy {
     if (this.#sandbox === undefined) {
       const { isActive, report } = this.#record
       const isDue = report !== undefined && hasDueResults(report, now())
-      if ((isActive || isDue) && monoMs() >= (this.#failure?.retryAt ?? 0)) await this.#start()
+      const mayContinue = isActive && !this.#exceeds(STOPPED_FACTOR)
+      if ((mayContinue || isDue) && monoMs() >= (this.#failure?.retryAt ?? 0)) await this.#start()
       return
     }
     const isIdle = (): boolean => this.#sessions === 0 && monoMs() >= this.#usedAt + config.deputyIdleMs
@@ -207,7 +212,7 @@ export class HostedDeputy {
     const { mandate, uid } = this.#record
     if (this.#isClosed || this.#isCancelled) throw new Error('it is stopping')
     if (mandate === undefined) throw new Error(NO_MANDATE)
-    if (this.#exceeds(STOPPED_FACTOR)) throw new Error(this.problem)
+    this.#toleratedAt = monoMs()
     let sandbox: Sandbox | undefined
     try {
       this.#save({ isActive: true })
@@ -276,13 +281,17 @@ export class HostedDeputy {
     this.#measureAt = Infinity
     try {
       const usedBytes = await diskUsage(folder)
+      // A report makes the deputy delete downloaded results, which should happen before it loses its network.
+      if (!this.#exceeds(1) && usedBytes > this.#quotaBytes)
+        this.#reportedAt = Math.min(this.#reportedAt, startedAt - REPORT_INTERVAL_MS)
       this.#record = { ...this.#record, usedBytes }
     } finally {
       // Many files take long to count.
       this.#measureAt = monoMs() + Math.min(MINUTE_MS, 10 * (monoMs() - startedAt))
     }
     this.#sandbox?.gateway.setOpen(!this.#exceeds(OFFLINE_FACTOR))
-    if (!this.#exceeds(STOPPED_FACTOR)) return
+    if (!this.#exceeds(STOPPED_FACTOR) || this.#sessions > 0) this.#toleratedAt = monoMs()
+    if (monoMs() < this.#toleratedAt + CLEANUP_MS) return
     this.#update({})
     await this.#stop(0)
   }

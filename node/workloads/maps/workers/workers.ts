@@ -312,7 +312,15 @@ export class Workers {
         this.#resumedJobs.delete(replica.id)
       }
     })
-    const linked: ConnectedWorker = { link, replica, provider, disconnect, done: 0, hasAnswered: false, inFlight: undefined }
+    const linked: ConnectedWorker = {
+      link,
+      replica,
+      provider,
+      disconnect,
+      done: 0,
+      hasAnswered: false,
+      inFlight: undefined
+    }
     this.#linked.set(replica.id, linked)
     this.#started.add(replica.id)
     void link.pollResults()
