@@ -363,6 +363,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.adopt(new MemberAddresses(parts), async (each) => await each.stop()).start()
   people.bindSettings(config.allow)
   reach.start()
+  await parts.hosting.discardUnknownLeases(parts.self)
   interpreter.input({ type: 'restarted' })
   wallet.connect({
     askRefund: async (channel, signal) => await askRefund(client, channel, signal),

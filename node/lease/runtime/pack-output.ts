@@ -60,6 +60,8 @@ export interface ResultFolders {
   returnsOutside?: boolean | undefined
   /** Whether a file that does not fit makes the result incomplete, also outside of `$SWARM_OUTPUT`. @default true */
   isStrict?: boolean | undefined
+  /** Whether the node has restarted since the job ran, which makes the result incomplete. */
+  wasInterrupted?: boolean | undefined
 }
 
 /** What a member packs. */
@@ -107,6 +109,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     projectPath: options.projectPath,
     returnsOutside: options.returnsOutside,
     isStrict: options.isStrict,
+    wasInterrupted: options.wasInterrupted,
     withoutWork,
     keepsFiles: options.keepsFiles,
     maxBytes,

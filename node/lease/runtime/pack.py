@@ -391,6 +391,8 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
     archive = ResultTar(stdout, given["maxBytes"], given["maxEntries"], Digger(ROOT, given.get("keepsFiles", False)), notes)
     pack_safely(archive, ROOT, "", ROOT)
     pack_outward(archive)
+    if given.get("wasInterrupted"):
+        notes.leave_out("/tmp and the last writes", "they may be missing, because the provider's node restarted", LOST)
     notes.is_work = True
     if os.path.isdir(given["sent"]):
         pack_areas(archive, work, work_problem, "/work")

@@ -117,6 +117,8 @@ export interface SandboxParts {
   source: string
   /** Whether that script imports only the standard library, and so starts without `site`. Default false. */
   isBare?: boolean
+  /** Whether the job's files outlive a crash of the node. Default false. */
+  keepsFiles?: boolean
 }
 
 /**
@@ -137,6 +139,7 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: SandboxPaths.ssh }] : [])
     ],
     workDir,
+    ...(parts.keepsFiles === true && { keepsFiles: true }),
     argv: parts.isBare === true ? [root + RUNTIME_PYTHON, '-I', '-S', '-c', source] : managedCommand(source, root),
     env: {
       ...sandboxEnvironment(environment, root),

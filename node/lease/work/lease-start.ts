@@ -182,7 +182,8 @@ export class LeaseStart {
 
   /** Reports that the program can start. Idempotent. */
   #reportReady(): void {
-    const { usage, reports, saving, setup } = this.#options.parts
+    const { usage, reports, saving, setup, recordPacking } = this.#options.parts
+    recordPacking()
     usage.begin()
     if (!setup.isWanted) saving.begin()
     reports.send({ type: 'workReady' })

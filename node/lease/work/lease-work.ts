@@ -2,6 +2,8 @@
  * Runs one lease: sets up its network, sandbox, working directory, mesh (the tunnels to the other members) and Ray,
  * runs the program, and collects its output. The provider's state machine drives it through effects.
  */
+import { join } from 'node:path'
+import { removePackingRecord } from './interrupted.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { endCauseOfDataError } from './parts/data.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
@@ -371,6 +373,7 @@ export class LeaseWork {
     await this.parts.egress.close()
     await Promise.all([ray.stop({ destroys: false }), this.parts.network.stop()])
     await this.#sandbox.catch(() => {})
+    removePackingRecord(join(this.#options.dir, name))
     await privileged.destroy(name)
     await this.parts.environment.release()
     await this.parts.image.release()

@@ -45,6 +45,8 @@ import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
+import { limitsOfUnits } from '../sandbox/limits.ts'
+import { writePackingRecord } from './interrupted.ts'
 import { sandboxRootOf } from '../sandbox/spec.ts'
 import { LeaseScaling } from '../scaling/scaling.ts'
 import { LeaseShared } from '../shared/shared.ts'
@@ -64,6 +66,8 @@ export interface ConnectedParts extends LeaseParts {
   check: LeaseCheck
   rayDemand: RayDemand
   scaling: LeaseScaling
+  /** Lets the node's next start pack the job's files, if this process dies. */
+  recordPacking: () => void
 }
 
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
@@ -260,7 +264,18 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       reports.send({ type: 'memberDrained', peer, index: network.indexOf(peer) })
     }
   })
+  const recordPacking = (): void => {
+    // Such a job goes on from its backup, with which a lost member's files would not agree.
+    if (options.info()?.isElastic === true || signals.signal.aborted) return
+    const record = { level: options.privileged.level, limits: limitsOfUnits(effect), folders: resultFolders() }
+    try {
+      writePackingRecord(context.folder, { ...record, localMounts: localPaths.mounted })
+    } catch (error) {
+      emit('disk:unwritten', { reason: (error as Error).message })
+    }
+  }
   const parts: ConnectedParts = {
+    recordPacking,
     scaling,
     rayDemand,
     setup,

@@ -22,6 +22,7 @@ import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { coveredPythonProblem, type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
+import { markAsKept } from './kept-files.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobActivity, readActivity } from './host/activity.ts'
@@ -124,6 +125,7 @@ export class Job {
       openPaths,
       this.#egress?.host
     )
+    if (spec.keepsFiles === true) markAsKept(this.names.folder)
     return this.#sandbox.process
   }
 

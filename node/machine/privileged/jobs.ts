@@ -7,6 +7,7 @@ import { type Cgroups, ownCgroups } from './cgroup.ts'
 import { closeEgress } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { Job, type JobHost } from './job.ts'
+import { isMarkedAsKept } from './kept-files.ts'
 import { type JobName, type Names, namesOf, uidOf } from './names.ts'
 import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
 import { HostShell } from './network/host-shell.ts'
@@ -117,7 +118,7 @@ export class Jobs implements JobHost {
         job.useNetwork(warmNetwork?.shell ?? (await buildNetwork(device, job.names, onSpawn)))
         await assignNetwork(device, job.names, spec)
       } catch (error) {
-        await this.#teardown(names)
+        await this.#teardown(names, isMarkedAsKept(names.folder))
         throw error
       }
     })
@@ -143,8 +144,9 @@ export class Jobs implements JobHost {
     })
   }
 
-  async destroy(name: JobName): Promise<void> {
+  async destroy(name: JobName, isSweep = false): Promise<void> {
     await this.#enqueueWithNames(name, async (names) => {
+      if (isSweep && isMarkedAsKept(names.folder)) return await this.#teardown(names, true)
       // If this fails, the teardown removes the network with everything else.
       const isReturned = await this.#returnNetwork(name).catch(() => false)
       await (isReturned ? removeFiles(names, this.records) : this.#teardown(names))
@@ -158,7 +160,7 @@ export class Jobs implements JobHost {
     const keptNames = await Promise.all(keep.map(async (name) => [name, (await this.records.read(name))?.base]))
     const spared = new Set([...keptNames.flat(), ...this.#warmPool.names()])
     const names = all.filter((name) => !spared.has(name))
-    const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
+    const results = await Promise.allSettled(names.map((name) => this.destroy(name, true)))
     await emptyTrash(trashOf(this.#stateDir))
     for (const result of results) if (result.status === 'rejected') throw result.reason
     return names
@@ -183,7 +185,7 @@ export class Jobs implements JobHost {
     return true
   }
 
-  async #teardown(names: Names): Promise<void> {
+  async #teardown(names: Names, keepsFiles = false): Promise<void> {
     const job = this.#jobs.get(names.name)
     this.#jobs.delete(names.name)
     const record = job?.record ?? (await this.records.read(names.name))
@@ -192,6 +194,7 @@ export class Jobs implements JobHost {
     await teardown(names, {
       daemon: record?.daemon,
       base: record?.base === undefined ? undefined : this.#names(record.base),
+      keepsFiles,
       isDeviceMoved: job?.hasNetwork === true,
       cgroups: this.cgroups,
       records: this.records,

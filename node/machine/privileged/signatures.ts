@@ -76,7 +76,8 @@ const sandbox = is.object<Spec.SandboxSpec>({
     is.list(is.object<{ hostDir: string; inside: string }>({ hostDir: hostPath, inside: safeString }))
   ),
   venv: is.optional(hostPath),
-  workDir: hostPath
+  workDir: hostPath,
+  keepsFiles: is.optional(is.boolean)
 })
 const program = is.object<Spec.ExecSpec>({
   argv: safeStrings,

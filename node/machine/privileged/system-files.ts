@@ -143,6 +143,8 @@ export function samePathMountArguments(paths: string[], mount: (path: string) =>
  */
 export function makeRayFolder(names: Names, uid: number): string {
   const ray = join(names.folder, 'ray')
+  // An interrupted job has left it, and may have replaced `output` with a link.
+  if (existsSync(ray)) return ray
   for (const path of [ray, join(ray, 'output')]) {
     mkdirSync(path, { recursive: true, mode: 0o700 })
     giveToJob(path, uid)

@@ -10,6 +10,7 @@ import { findTool, runUnchecked } from './host/command.ts'
 import { deleteUnmovedDevice } from './network/device.ts'
 import { PrivilegedError } from './error.ts'
 import { abortSharedMounts } from './mounts/fuse.ts'
+import { keepWrittenFolders } from './kept-files.ts'
 import { type JobName, NAME_PATTERN, type Names } from './names.ts'
 import { deleteNamespace, namespacesOf } from './network/netns.ts'
 import { allPids, commandLine, identifyProcesses, type ProcessId, signalProcess } from './host/process-table.ts'
@@ -27,6 +28,8 @@ export interface TeardownOptions {
   base: Names | undefined
   /** Whether the device is known to be in the job's namespace, with which it disappears. Default false. */
   isDeviceMoved?: boolean
+  /** Whether what the job wrote stays. Default false. */
+  keepsFiles?: boolean
   cgroups: Cgroups
   records: Records
   /** Disconnects the job from the internet. Absent if it never was connected. */
@@ -43,7 +46,8 @@ export async function teardown(names: Names, options: TeardownOptions): Promise<
   await cgroups.destroy(names.cgroup)
   await closeEgress?.()
   // The network's removal mostly waits for the kernel.
-  const removals = await Promise.allSettled([removeNetwork(names, options), removeJobFolder(names)])
+  const files = options.keepsFiles === true ? keepWrittenFolders(names.folder) : removeJobFolder(names)
+  const removals = await Promise.allSettled([removeNetwork(names, options), files])
   for (const removal of removals) if (removal.status === 'rejected') throw removal.reason
   await records.remove(names.name)
   if (base !== undefined) await records.remove(base.name)

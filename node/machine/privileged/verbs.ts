@@ -198,6 +198,11 @@ export interface SandboxSpec {
    * filled until `attachWork` is called, and must not change from then on.
    */
   workDir: string
+  /**
+   * Whether a sweep leaves what the job wrote. The next sandbox with this name then has those files, and only `destroy`
+   * removes them. Default false.
+   */
+  keepsFiles?: boolean | undefined
   /** The first program inside, by absolute path. It can write to `/ray`; the job's output folder is `/ray/output`. */
   argv: string[]
   /** The whole environment of that program. It holds no secrets: those go over stdin. */
@@ -390,7 +395,7 @@ export interface Privileged {
   destroy(name: JobName): Promise<void>
   /**
    * Destroys every job of this owner that left resources on the host and is not in `keep`. Called when a node starts.
-   * Returns the names.
+   * Spares the files of sandboxes with `keepsFiles`. Returns the names.
    */
   sweep(keep: JobName[]): Promise<JobName[]>
 }

@@ -15,6 +15,7 @@ import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { type InterruptedLease, readPackingRecord } from '../../../lease/work/interrupted.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
 import { limitWarnings } from './limits.ts'
@@ -61,6 +62,8 @@ export interface Host {
   swept: string[]
   /** Whether the leftovers of earlier runs have been removed. */
   isSwept?: boolean
+  /** The leases of an earlier run whose files are still to be packed, by their names. */
+  interrupted?: Map<string, InterruptedLease>
 }
 
 /**
@@ -68,6 +71,29 @@ export interface Host {
  * @param previous the result of an earlier probe in this run; leftovers are not removed again
  */
 export async function probeHost(config: Config, self: string, previous?: Host): Promise<Host> {
+  const host = await sweepAndProbe(config, self, previous)
+  // Only a sandbox of the level that wrote the files can read them.
+  const level = host.environment && host.isolation?.sandbox
+  await discardInterrupted(host, config.dataDir, (_, lease) => lease.level !== level)
+  return host
+}
+
+/** Removes the files of those interrupted leases that nobody will pack. What stays is tried again at the next start. */
+export async function discardInterrupted(
+  { interrupted, levels }: Host,
+  dataDir: string,
+  isUnwanted: (name: string, lease: InterruptedLease) => boolean
+): Promise<void> {
+  for (const [name, lease] of interrupted ?? []) {
+    if (lease.packing !== undefined || !isUnwanted(name, lease)) continue
+    interrupted?.delete(name)
+    const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
+    await removeFolder(join(workFolder(dataDir), name), trashFolder(dataDir)).catch(() => {})
+    await levels?.destroy(name).catch(() => {})
+  }
+}
+
+async function sweepAndProbe(config: Config, self: string, previous?: Host): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   // A pool runs no jobs itself, and offers what its providers have, so there is nothing to probe.
   if (config.pool !== undefined) return host
@@ -83,7 +109,8 @@ export async function probeHost(config: Config, self: string, previous?: Host): 
   host.levels = levels
   try {
     host.privileged = await levels.full()
-    if (previous?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir)
+    host.interrupted = previous?.interrupted ?? new Map()
+    if (previous?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir, host.interrupted)
     host.isSwept = true
   } catch (error) {
     // For example a process that waits for a broken disk and cannot be killed. The node can still request jobs.
@@ -144,7 +171,7 @@ export function canMount({ isolation, attachMissing, imagesMissing }: Host): boo
   return (isolation?.sandbox === 'userns' ? attachMissing : imagesMissing) === undefined
 }
 
-/** Folder for the files of running leases. They are removed whenever the node starts. */
+/** Folder for the files of running leases. */
 export function workFolder(dataDir: string): string {
   return join(dataDir, 'work')
 }
@@ -160,9 +187,16 @@ export function trashFolder(dataDir: string): string {
 /**
  * Removes the job files, processes and networks left over from an earlier run of this node. Returns the names of those
  * jobs.
+ * @param interrupted if given, it receives the leases whose programs may have written files, and those files stay
  */
-export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
+export async function sweepLeftovers(levels: Levels, dataDir: string, interrupted?: Host['interrupted']): Promise<string[]> {
   const swept = await levels.sweep()
+  const work = workFolder(dataDir)
+  for (const name of swept.filter((each) => NODE_WORK_ENTRY.test(each))) {
+    const record = readPackingRecord(join(work, name))
+    if (interrupted !== undefined && record !== undefined) interrupted.set(name, record)
+    else await levels.destroy(name)
+  }
   const isRoot = (await levels.full()) !== undefined
   // If no sandbox has ever stored state in `host`, the files in `work` are not Swarm's, whatever their names.
   if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
@@ -170,8 +204,7 @@ export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<s
   const trash = trashFolder(dataDir)
   // The full sandbox's sweep already empties the trash folder in `host`.
   if (!isRoot || isConfined()) await emptyTrash(trash)
-  const work = workFolder(dataDir)
-  const leftovers = (await readdir(work).catch(() => [])).filter((name) => NODE_WORK_ENTRY.test(name))
+  const leftovers = (await readdir(work).catch(() => [])).filter((name) => NODE_WORK_ENTRY.test(name) && !interrupted?.has(name))
   for (const name of leftovers) if (join(work, name) !== trash) await removeFolder(join(work, name), trash)
   await rmdir(work).catch(() => {})
   return swept

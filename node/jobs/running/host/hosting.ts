@@ -25,7 +25,8 @@ import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { type Environments, openEnvironments } from './environments.ts'
-import { canMount, type Host, hostWarnings, workFolder } from './host.ts'
+import { jobName } from '../../../lease/work/names.ts'
+import { canMount, discardInterrupted, type Host, hostWarnings, workFolder } from './host.ts'
 import { KeepAwake } from './keep-awake.ts'
 import type { Pythons } from './pythons.ts'
 import { type HostingChange, hostSettings, type HostSettings } from './settings.ts'
@@ -228,6 +229,13 @@ export class Hosting {
         `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
       ]
     })
+  }
+
+  /** Removes the files of interrupted leases that the journal does not have, as after it was restored from a backup. */
+  async discardUnknownLeases(self: PeerId): Promise<void> {
+    const { config, stateOf } = this.#options
+    const known = Object.values(stateOf().provider.table.leases).map(({ job, attempt }) => jobName(self, job, attempt))
+    await discardInterrupted(this.#host, config.dataDir, (name) => !known.includes(name))
   }
 
   /** Retests the GPUs that have failed their test. */

@@ -89,17 +89,28 @@ export class Levels {
    * jobs.
    */
   async sweep(): Promise<string[]> {
-    const swept = (await (await this.full())?.sweep([])) ?? []
+    const swept: string[] = []
+    await this.#atUsedLevels(async (privileged) => void swept.push(...(await privileged.sweep([]))))
+    return swept
+  }
+
+  /** Removes the files that a sweep has spared. */
+  async destroy(name: string): Promise<void> {
+    await this.#atUsedLevels(async (privileged) => await privileged.destroy(name))
+  }
+
+  async #atUsedLevels(action: (privileged: Privileged) => Promise<void>): Promise<void> {
+    const full = await this.full()
+    if (full !== undefined) await action(full)
     for (const level of this.#table) {
       if (level.sandbox === 'full' || !existsSync(this.#stateDir(level))) continue
-      const privileged = await this.#open(level)
+      const wasOpen = this.#instances.has(level)
       try {
-        swept.push(...(await privileged.sweep([])))
+        await action(await this.#open(level))
       } finally {
-        await this.#release(level)
+        if (!wasOpen) await this.#release(level)
       }
     }
-    return swept
   }
 
   /**

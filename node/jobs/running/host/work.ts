@@ -42,7 +42,9 @@ export interface WorkContext
 export function hostWork(context: WorkContext): WorkRuntime {
   const { host } = context
   const { privileged, environment } = host
-  if (privileged === undefined || environment === undefined || host.missing.length > 0) return noOpWork(context)
+  // A machine that came back without its GPUs can still return the files of its jobs.
+  const hasWork = host.missing.length === 0 || (host.interrupted?.size ?? 0) > 0
+  if (privileged === undefined || environment === undefined || !hasWork) return noOpWork(context)
   let loading: Promise<WorkRuntime> | undefined
   let loaded: WorkRuntime | undefined
   const load = async (): Promise<WorkRuntime> => {
@@ -73,6 +75,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       cannotAttach: host.attachMissing !== undefined,
       ...context,
       dir: workFolder(context.config.dataDir),
+      interrupted: host.interrupted,
       otherDisks: host.disks?.watched ?? [],
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),

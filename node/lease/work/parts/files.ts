@@ -29,7 +29,12 @@ export interface LeaseFilesOptions
   uploadCache?: UploadCache | undefined
 }
 
-export class LeaseFiles {
+interface ResultFilesOptions extends Pick<LeaseFilesOptions, 'folder' | 'clock' | 'blobs'> {
+  effect: Pick<LeaseContext['effect'], 'job' | 'attempt'>
+}
+
+/** The part that a restarted node needs too. */
+export class ResultFiles {
   readonly workDir: string
   readonly logDir: string
   readonly rayLog: string
@@ -39,6 +44,53 @@ export class LeaseFiles {
   readonly rankLog: string
   /** The file for the packed output, before it becomes a blob. */
   readonly outputFile: string
+  readonly #options: ResultFilesOptions
+
+  constructor(options: ResultFilesOptions) {
+    this.#options = options
+    this.workDir = join(options.folder, 'work')
+    this.logDir = join(options.folder, 'logs')
+    this.rayLog = join(this.logDir, 'ray.log')
+    this.programLog = join(this.logDir, 'program.log')
+    this.rankLog = join(this.logDir, 'rank.log')
+    this.outputFile = join(options.folder, 'output.tar.zst')
+  }
+
+  /** Keeps the packed output as a blob of the attempt. */
+  async keepOutput({ file, sha256, bytes }: { file: string; sha256: string; bytes: number }): Promise<Blob> {
+    const blob = { sha256, sizeBytes: bytes }
+    await this.#options.blobs.adopt(file, blob, this.#owner, this.#options.clock.wallMs())
+    return blob
+  }
+
+  /**
+   * Stores a placeholder output with the reason why the real one was lost. Otherwise a job could appear to succeed
+   * without its results.
+   */
+  async keepLoss(reason: string): Promise<Blob> {
+    const dir = join(this.#options.folder, 'lost')
+    await mkdir(dir, { recursive: true })
+    await writeFile(join(dir, LOST_NOTE), `${reason}\n`)
+    const { file, sha256, sizeBytes: bytes } = await packDirectory(dir, { into: this.#options.folder, isOwn: false })
+    return await this.keepOutput({ file, sha256, bytes })
+  }
+
+  /** Keeps the program's log as a blob of the attempt. */
+  async keepLog(): Promise<Blob> {
+    return await this.#options.blobs.copyIn(await finalLog(this.programLog), this.#owner, this.#options.clock.wallMs())
+  }
+
+  get #owner(): string {
+    return attemptOwner(this.#options.effect.job, this.#options.effect.attempt)
+  }
+
+  async remove(): Promise<void> {
+    const { folder } = this.#options
+    await removeFolder(folder, join(dirname(folder), 'removed'))
+  }
+}
+
+export class LeaseFiles extends ResultFiles {
   #options: LeaseFilesOptions
   #cacheWorkDir: (() => Promise<void>) | undefined
 
@@ -48,13 +100,8 @@ export class LeaseFiles {
   marksNotes = false
 
   constructor(options: LeaseFilesOptions) {
+    super(options)
     this.#options = options
-    this.workDir = join(options.folder, 'work')
-    this.logDir = join(options.folder, 'logs')
-    this.rayLog = join(this.logDir, 'ray.log')
-    this.programLog = join(this.logDir, 'program.log')
-    this.rankLog = join(this.logDir, 'rank.log')
-    this.outputFile = join(options.folder, 'output.tar.zst')
   }
 
   async make(): Promise<void> {
@@ -166,37 +213,8 @@ export class LeaseFiles {
     this.notes.length = 0
   }
 
-  /** Keeps the packed output as a blob of the attempt. */
-  async keepOutput({ file, sha256, bytes }: { file: string; sha256: string; bytes: number }): Promise<Blob> {
-    const blob = { sha256, sizeBytes: bytes }
-    await this.#options.blobs.adopt(file, blob, this.#owner, this.#options.clock.wallMs())
-    return blob
-  }
-
-  /**
-   * Stores a placeholder output with the reason why the real one was lost. Otherwise a job could appear to succeed
-   * without its results.
-   */
-  async keepLoss(reason: string): Promise<Blob> {
-    const dir = join(this.#options.folder, 'lost')
-    await mkdir(dir, { recursive: true })
-    await writeFile(join(dir, LOST_NOTE), `${reason}\n`)
-    const { file, sha256, sizeBytes: bytes } = await packDirectory(dir, { into: this.#options.folder, isOwn: false })
-    return await this.keepOutput({ file, sha256, bytes })
-  }
-
-  /** Keeps the program's log as a blob of the attempt. */
-  async keepLog(): Promise<Blob> {
-    return await this.#options.blobs.copyIn(await finalLog(this.programLog), this.#owner, this.#options.clock.wallMs())
-  }
-
-  get #owner(): string {
-    return attemptOwner(this.#options.effect.job, this.#options.effect.attempt)
-  }
-
-  async remove(): Promise<void> {
-    const { folder } = this.#options
+  override async remove(): Promise<void> {
     await this.#cacheWorkDir?.().catch(this.#onCacheError)
-    await removeFolder(folder, join(dirname(folder), 'removed'))
+    await super.remove()
   }
 }

@@ -23,6 +23,7 @@ import type { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
+import type { InterruptedLease } from '../interrupted.ts'
 import type { LeaseInfo } from './context.ts'
 import type { NatTraversal } from './network.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
@@ -31,8 +32,10 @@ import type { HostPolicy } from '../../../files/web/host-policy.ts'
 
 export interface WorkOptions {
   self: PeerId
-  /** The folder for the files of leases. It is emptied at the start. */
+  /** The folder for the files of leases. */
   dir: string
+  /** The leases of an earlier run whose files are still to be packed, by their names. */
+  interrupted?: Map<string, InterruptedLease> | undefined
   /** See `watchDisks`. */
   otherDisks?: readonly string[]
   privileged: Privileged

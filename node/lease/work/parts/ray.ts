@@ -74,6 +74,7 @@ export class LeaseRay {
       ...folders,
       name,
       limits,
+      keepsFiles: true,
       gpus: effect.units.flatMap(({ unit }) => devices.get(unit) ?? []),
       gpuCount: effect.units.filter(isGpu).length,
       withoutRay: effect.withoutRay === true,

@@ -8,7 +8,7 @@ import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
 import type { ResultFolders } from '../../runtime/pack-output.ts'
-import type { LeaseFiles } from './files.ts'
+import type { ResultFiles } from './files.ts'
 import type { LeaseReports } from './reports.ts'
 
 /** How long packing retries on a full disk, since another lease's files may be about to be deleted. */
@@ -19,7 +19,7 @@ const PROGRESS_EVERY_MS = 2000
 
 export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'> {
   effect: Pick<LeaseContext['effect'], 'units'>
-  files: LeaseFiles
+  files: ResultFiles
   ray: Pick<RayNode, 'packOutput'>
   privileged: Pick<Privileged, 'oomKills'>
   /** The largest output that is kept. */

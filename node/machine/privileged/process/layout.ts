@@ -27,6 +27,8 @@ export class SandboxLayout {
   readonly root: string
   /** Undefined if the job runs as the node's user. */
   readonly uid: number | undefined
+  /** Whether it has the folders of an interrupted job. */
+  readonly isRecovered: boolean
   readonly readable: string[]
   readonly writable: string[] = []
   /** The original host path of a build's folder, while the folder is moved here. */
@@ -43,8 +45,10 @@ export class SandboxLayout {
     this.#shared = shared
     this.#name = name
     this.root = shared.traces.rootOf(name)
-    this.uid = shared.uids && freeUid(shared.uids, dirname(this.root))
+    this.isRecovered = shared.traces.hasKeptFiles(name)
+    this.uid = this.isRecovered ? shared.traces.keptUid(name) : shared.uids && freeUid(shared.uids, dirname(this.root))
     this.readable = [this.root]
+    if (this.isRecovered) return
     shared.traces.write(name, { root: this.root, uid: this.uid })
     // This fails if the path already exists, for example as another user's symlink.
     mkdirSync(this.root, 0o700)
@@ -66,10 +70,11 @@ export class SandboxLayout {
 
   /** Creates a folder that the job owns. Safe only before its first program runs, which could plant symlinks. */
   own(path: string, mode = 0o700): void {
+    this.writable.push(path)
+    if (this.isRecovered && dirname(path) === this.root && existsSync(path)) return
     mkdirSync(path, 0o700)
     chmodSync(path, mode)
     if (this.uid !== undefined) chownSync(path, this.uid, this.uid)
-    this.writable.push(path)
   }
 
   makeTemporaryFolders(): void {

@@ -163,7 +163,11 @@ class ProcessSandboxes {
 
   async sweep(keep: readonly JobName[]): Promise<JobName[]> {
     const names = this.traces.names().filter((name) => !keep.includes(name) && !this.#pythons.names.has(name))
-    const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
+    const results = await Promise.allSettled(
+      names.map((name) =>
+        !this.#sandboxes.has(name) && this.traces.hasKeptFiles(name) ? this.traces.keepFiles(name) : this.destroy(name)
+      )
+)
     for (const result of results) if (result.status === 'rejected') throw result.reason
     return names.filter((name) => !isSpare(name))
   }

@@ -10,6 +10,7 @@ import { PrivilegedError } from '../error.ts'
 import { driverLibraries } from '../gpu/gpu-libraries.ts'
 import { includesAllGpus, prepareDeviceNodes } from '../gpu/gpu-nodes.ts'
 import { lastLines } from '../host/command.ts'
+import { markAsKept } from '../kept-files.ts'
 import type { JobName } from '../names.ts'
 import { openLog } from '../sandbox/child.ts'
 import { seccompProgram } from '../sandbox/seccomp.ts'
@@ -70,7 +71,10 @@ export class ProcessSandbox {
     const { layout } = this
     const { argv, env, venv, binds = [], logFile } = spec
     if (layout.writable.length > 0) throw new PrivilegedError('bad-argument', `job ${this.#name} has a sandbox already`)
-    for (const name of ['ray', 'ray/output', 'env']) layout.own(layout.path(name))
+    for (const name of ['ray', 'env']) layout.own(layout.path(name))
+    // An interrupted job may have replaced it with a link.
+    if (!layout.isRecovered) layout.own(layout.path('ray/output'))
+    if (spec.keepsFiles === true) markAsKept(this.#shared.traces.folderOf(this.#name))
     layout.own(layout.path('work'), NOT_READY_MODE)
     for (const name of ['changes', 'env-changes']) layout.folder(name)
     layout.makeTemporaryFolders()
@@ -114,7 +118,7 @@ export class ProcessSandbox {
   async attachWork(): Promise<void> {
     await this.#attachOnce('work', async () => {
       await this.layout.refresh('sent')
-      await this.#runInside("copy the job's files", { argv: ['/bin/sh', '-c', COPY_WORK] })
+      if (!this.layout.isRecovered) await this.#runInside("copy the job's files", { argv: ['/bin/sh', '-c', COPY_WORK] })
     })
   }
 

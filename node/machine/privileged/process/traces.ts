@@ -20,6 +20,8 @@ import {
 } from '../host/process-table.ts'
 import { namesIn, readText } from '../host/read.ts'
 import { until } from '../host/wait.ts'
+import { deleteFolder } from '../host/remove-folder.ts'
+import { isMarkedAsKept, keepOnly } from '../kept-files.ts'
 import { type JobName, NAME_PATTERN } from '../names.ts'
 import { findScratch } from './host.ts'
 import { findFilesOf, userOf } from './users.ts'
@@ -79,6 +81,35 @@ export class Traces {
     renameSync(`${file}.new`, file)
   }
 
+  /** Whether an earlier sandbox with this name and `keepsFiles` has left its folder. */
+  hasKeptFiles(name: JobName): boolean {
+    const { root, supervisor, uid } = this.#read(name)
+    // Without its trace, the job's user is unknown.
+    const isKnown = uid === undefined ? supervisor !== undefined : holdsUid(root, uid)
+    // Check ownership, because another user may have created this path.
+    return isMarkedAsKept(this.folderOf(name)) && isKnown && root === this.rootOf(name) && isOwnedByNode(root)
+  }
+
+  /** The user of the files that `keepFiles` has left. The folder's group has reserved it. */
+  keptUid(name: JobName): number | undefined {
+    return this.#read(name).uid
+  }
+
+  /** Like `remove`, but leaves the trace and the folders that the job wrote. */
+  async keepFiles(name: JobName): Promise<void> {
+    const { root } = this.#read(name)
+    await this.endProcesses(name)
+    await this.#removeStrayFiles(name)
+    if (isOwnedByNode(shmOf(root))) await deleteFolder(shmOf(root))
+    await keepOnly(root, ['ray', 'work', 'tmp'])
+    await keepOnly(this.folderOf(name), ['trace.json'])
+  }
+
+  async #removeStrayFiles(name: JobName): Promise<void> {
+    const { root, uid } = this.#read(name)
+    if (holdsUid(root, uid)) await runUnchecked([...findFilesOf(uid), '-exec', 'rm', ...RM_FLAGS, '{}', '+'])
+  }
+
   #read(name: JobName): Trace {
     try {
       return JSON.parse(readText(join(this.folderOf(name), 'trace.json'))) as Trace
@@ -107,9 +138,9 @@ export class Traces {
 
   async remove(name: JobName): Promise<void> {
     if (!existsSync(this.folderOf(name))) return
-    const { root, uid } = this.#read(name)
+    const { root } = this.#read(name)
     await this.endProcesses(name)
-    if (holdsUid(root, uid)) await runUnchecked([...findFilesOf(uid), '-exec', 'rm', ...RM_FLAGS, '{}', '+'])
+    await this.#removeStrayFiles(name)
     // Deleting many files can take minutes, so rename them and delete in the background. The job's name is free at
     // once.
     const trashName = isSpare(name) ? name : spareName()

@@ -3,6 +3,8 @@
  * any Python, even one in a private home folder. The job's programs run there as the lease's own user, without any
  * capability. The uploaded working directory is mounted read-only at `/sent`, and `/work` is its writable copy.
  */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { ATTACHABLE, IMAGE_CHANGES, IMAGE_ROOT } from '../mounts/attach.ts'
 import type { ProcessGroups } from '../cgroup.ts'
 import type { Bind, OpenPaths } from '../arguments/host-paths.ts'
@@ -119,12 +121,19 @@ function bwrapArguments(
     ...sysArgs,
     ...interfaceArguments(),
     ...folderArguments(...ATTACHABLE, IMAGE_ROOT, IMAGE_CHANGES),
+    ...interruptedImageArguments(names),
     ...binds.flatMap(({ hostDir, inside }) => bind('bind', hostDir, inside)),
     ...(spec.venv === undefined ? [] : venvArguments(spec.venv, bind)),
     ...bind('workDir', spec.workDir, '/sent'),
     ...workArguments(names),
     ...['--bind', makeRayFolder(names, uid), '/ray', '--chdir', '/']
   ]
+}
+
+/** Shows what an interrupted job wrote in its image, without the image's own files. */
+function interruptedImageArguments({ folder }: Names): string[] {
+  const written = join(folder, 'root')
+  return existsSync(written) ? ['--bind', written, IMAGE_ROOT, '--ro-bind', written, IMAGE_CHANGES] : []
 }
 
 function venvArguments(venv: string, bind: Bind): string[] {

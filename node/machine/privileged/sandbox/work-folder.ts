@@ -3,11 +3,12 @@
  * stores the job's changes in the job's own folder. If the kernel or disk does not support that, the job's user copies
  * the files inside the sandbox.
  */
-import { chmodSync, mkdirSync } from 'node:fs'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { join } from 'node:path'
 import type { Attacher } from '../mounts/attach.ts'
 import { lastLines } from '../host/command.ts'
+import { namesIn } from '../host/read.ts'
 import { giveToJob } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
@@ -25,8 +26,8 @@ const COPY_SCRIPT = 'exec 2>&1; cp -a /sent/. /work && chmod 0755 /work'
 /** Arguments of bwrap for an empty `/work` that belongs to root. */
 export function workArguments(names: Names): string[] {
   const hostDir = hostWorkDirOf(names)
-  mkdirSync(hostDir, { recursive: true })
-  chmodSync(hostDir, NOT_READY_MODE)
+  const isNew = mkdirSync(hostDir, { recursive: true }) !== undefined
+  if (isNew) chmodSync(hostDir, NOT_READY_MODE)
   return ['--perms', '0755', '--dir', '/changes', '--bind', hostDir, '/work']
 }
 
@@ -44,9 +45,13 @@ export interface WorkFolder {
 
 /** Puts the uploaded files into `/work`, owned by the job's user. */
 export async function fillWork({ names, uid, init, sent, attacher, exec }: WorkFolder): Promise<void> {
+  // An interrupted job has left its copy.
+  if ((statSync(hostWorkDirOf(names)).mode & 0o7777) !== NOT_READY_MODE) return
   try {
     await attacher.call('attach_work', init, names.folder, sent, uid)
-  } catch {
+  } catch (error) {
+    // A copy would lack what an interrupted job wrote to its overlay.
+    if (namesIn(join(names.folder, 'changes')).length > 0) throw error
     // Fall back to copying. This chown is safe: the folder has been root's until now, and the job cannot replace it.
     giveToJob(hostWorkDirOf(names), uid)
     const copy = await exec({

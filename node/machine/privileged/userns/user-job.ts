@@ -7,6 +7,7 @@ import type { Server, Socket } from 'node:net'
 import { PrivilegedError } from '../error.ts'
 import { type HostNames, writeHosts } from '../hosts.ts'
 import { Job, type JobHost } from '../job.ts'
+import { isMarkedAsKept, keepWrittenFolders } from '../kept-files.ts'
 import { HOST_NETWORK, type Names, uidOf } from '../names.ts'
 import { bringLinksUp } from '../network/network.ts'
 import { startBuild } from '../sandbox/build.ts'
@@ -136,13 +137,14 @@ export class UserJob {
     await this.#job.attachImage(image)
   }
 
-  /** Idempotent. */
-  async destroy(): Promise<void> {
+  /** Idempotent. @param sparesKept whether the files of a sandbox with `keepsFiles` stay */
+  async destroy(sparesKept = false): Promise<void> {
     await Promise.all([this.#job.close(), this.#sharedNetwork?.close()])
     await this.processes.end()
     await this.#job.sandboxEnd()
     this.#namespaces.close()
-    await removeFiles(this.names, this.#host.records)
+    if (sparesKept && isMarkedAsKept(this.names.folder)) await keepWrittenFolders(this.names.folder)
+    else await removeFiles(this.names, this.#host.records)
   }
 
   async #launch({ limits }: SandboxSpec | BuildSpec, start: () => Promise<SandboxProcess>): Promise<SandboxProcess> {

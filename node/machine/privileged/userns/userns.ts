@@ -69,12 +69,12 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
 
   /** Jobs that are being destroyed and may still have processes. Only `destroy` looks them up. */
   const destroyingJobs = new Map<JobName, UserJob>()
-  const destroy = (name: JobName): Promise<void> =>
+  const destroy = (name: JobName, isSweep = false): Promise<void> =>
     queues.run(name, async () => {
       const job = jobs.get(name) ?? destroyingJobs.get(name) ?? newJob(name)
       jobs.delete(name)
       destroyingJobs.set(name, job)
-      await job.destroy()
+      await job.destroy(isSweep)
       destroyingJobs.delete(name)
     })
 
@@ -142,10 +142,10 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     awaitsInput: async (name) => await get(name).job.awaitsInput(),
     diskUsageMib: async (name) => await get(name).job.diskUsageMib(),
 
-    destroy,
+    destroy: (name) => destroy(name),
     async sweep(keep) {
       const names = namesIn(join(stateDir, 'jobs')).filter((name) => NAME_PATTERN.test(name) && !keep.includes(name))
-      await Promise.all(names.map(destroy))
+      await Promise.all(names.map((name) => destroy(name, true)))
       await emptyTrash(trashOf(stateDir))
       return names
     }

@@ -19,7 +19,7 @@ test('the files of a silent provider may still arrive, until it returns without 
   const script = new Script().running(['p1'])
   t.like(endOf(script), {
     mayGetFiles: true,
-    reasons: 'p1: its files have not arrived, and are lost if it has crashed'
+    reasons: 'p1: its files have not arrived, and are lost unless it comes back'
   })
   script.receive('p1', { ...leaseEnd(script, 'p1', { cause: EndCause.restarted }), output: undefined })
   t.like(endOf(script), { mayGetFiles: undefined, reasons: 'p1: the files that the program wrote there are lost' })

@@ -69,7 +69,7 @@ function whyAbsent({ mayGetFiles }: JobView, outcome: Outcome | undefined, { unk
   if (unkept !== undefined) return `its node could not store the files that the program wrote: ${unkept}`
   if (outcome?.cause === EndCause.succeeded)
     return 'its node stopped before packing the files that the program wrote there'
-  return mayGetFiles === true ? 'its files have not arrived, and are lost if it has crashed' : LOST_REASON
+  return mayGetFiles === true ? 'its files have not arrived, and are lost unless it comes back' : LOST_REASON
 }
 
 export function missingRow({ peer, name }: Pick<JobMember, 'peer' | 'name'>, reason: string): ProviderOutput {

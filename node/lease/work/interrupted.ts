@@ -1,0 +1,43 @@
+/**
+ * The record of a lease whose program may have written files. If the node dies, its next start finds the record in the
+ * lease's folder, and packs those files instead of deleting them. The next release may read it.
+ */
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { LevelName } from '../../machine/privileged/isolation.ts'
+import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
+import type { Limits } from '../../machine/privileged/verbs.ts'
+import type { ResultFolders } from '../runtime/pack-output.ts'
+
+const FILE = 'packing.json'
+
+export interface PackingRecord {
+  level: LevelName
+  limits: Limits
+  folders: ResultFolders
+  localMounts?: LocalMounts | undefined
+}
+
+/** A lease of an earlier run of this node. `packing` is set once its files are being packed. */
+export interface InterruptedLease extends PackingRecord {
+  packing?: Promise<void>
+}
+
+/** It is not synced, which would delay every job. The kernel writes it within half a minute. */
+export function writePackingRecord(folder: string, record: PackingRecord): void {
+  writeFileSync(join(folder, FILE), JSON.stringify(record), { mode: 0o600 })
+}
+
+/** Undefined if there is none, or if a power cut has left it empty. */
+export function readPackingRecord(folder: string): PackingRecord | undefined {
+  try {
+    return JSON.parse(readFileSync(join(folder, FILE), 'utf8')) as PackingRecord
+  } catch {
+    return undefined
+  }
+}
+
+/** Call it before the sandbox's files are removed, or a later start would take their absence for an empty result. */
+export function removePackingRecord(folder: string): void {
+  rmSync(join(folder, FILE), { force: true })
+}
