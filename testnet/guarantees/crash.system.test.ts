@@ -5,6 +5,7 @@
 import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
+import { LOST_NOTE } from '../../node/files/transfer/result-notes.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
 import { output } from '../rootless/command.ts'
@@ -75,7 +76,7 @@ async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Pr
   const { code, stderr } = await requester.swarm('job', 'wait', job)
   if (code !== 123) throw new Error(`the job ended with ${code}:\n${stderr}`)
   await network.until(async () => (await requester.swarm('job', 'result', job)).stderr.includes('the last writes') || undefined)
-  const folder = (await network.jobs(name))[0]!.output
-  const paths = globSync('*.{pt,txt}', { cwd: folder })
+  const folder = join((await network.jobs(name))[0]!.output, provider.place.name)
+  const paths = globSync('*.{pt,txt}', { cwd: folder, exclude: [LOST_NOTE] })
   return Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }
