@@ -75,7 +75,9 @@ async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Pr
 
   const { code, stderr } = await requester.swarm('job', 'wait', job)
   if (code !== 123) throw new Error(`the job ended with ${code}:\n${stderr}`)
-  await network.until(async () => (await requester.swarm('job', 'result', job)).stderr.includes('the last writes') || undefined)
+  await network.until(
+    async () => (await requester.swarm('job', 'result', job)).stderr.includes('the last writes') || undefined
+  )
   const folder = join((await network.jobs(name))[0]!.output, provider.place.name)
   const paths = globSync('*.{pt,txt}', { cwd: folder, exclude: [LOST_NOTE] })
   return Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))

@@ -22,7 +22,7 @@ import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { coveredPythonProblem, type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
-import { markAsKept } from './kept-files.ts'
+import { markAsKept } from './sandbox/kept-files.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobActivity, readActivity } from './host/activity.ts'

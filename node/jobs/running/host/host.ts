@@ -189,7 +189,11 @@ export function trashFolder(dataDir: string): string {
  * jobs.
  * @param interrupted if given, it receives the leases whose programs may have written files, and those files stay
  */
-export async function sweepLeftovers(levels: Levels, dataDir: string, interrupted?: Host['interrupted']): Promise<string[]> {
+export async function sweepLeftovers(
+  levels: Levels,
+  dataDir: string,
+  interrupted?: Host['interrupted']
+): Promise<string[]> {
   const swept = await levels.sweep()
   const work = workFolder(dataDir)
   for (const name of swept.filter((each) => NODE_WORK_ENTRY.test(each))) {
@@ -204,7 +208,9 @@ export async function sweepLeftovers(levels: Levels, dataDir: string, interrupte
   const trash = trashFolder(dataDir)
   // The full sandbox's sweep already empties the trash folder in `host`.
   if (!isRoot || isConfined()) await emptyTrash(trash)
-  const leftovers = (await readdir(work).catch(() => [])).filter((name) => NODE_WORK_ENTRY.test(name) && !interrupted?.has(name))
+  const leftovers = (await readdir(work).catch(() => [])).filter(
+    (name) => NODE_WORK_ENTRY.test(name) && !interrupted?.has(name)
+  )
   for (const name of leftovers) if (join(work, name) !== trash) await removeFolder(join(work, name), trash)
   await rmdir(work).catch(() => {})
   return swept

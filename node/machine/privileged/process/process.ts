@@ -167,7 +167,7 @@ class ProcessSandboxes {
       names.map((name) =>
         !this.#sandboxes.has(name) && this.traces.hasKeptFiles(name) ? this.traces.keepFiles(name) : this.destroy(name)
       )
-)
+    )
     for (const result of results) if (result.status === 'rejected') throw result.reason
     return names.filter((name) => !isSpare(name))
   }

@@ -10,7 +10,7 @@ import { PrivilegedError } from '../error.ts'
 import { driverLibraries } from '../gpu/gpu-libraries.ts'
 import { includesAllGpus, prepareDeviceNodes } from '../gpu/gpu-nodes.ts'
 import { lastLines } from '../host/command.ts'
-import { markAsKept } from '../kept-files.ts'
+import { markAsKept } from '../sandbox/kept-files.ts'
 import type { JobName } from '../names.ts'
 import { openLog } from '../sandbox/child.ts'
 import { seccompProgram } from '../sandbox/seccomp.ts'
@@ -118,7 +118,8 @@ export class ProcessSandbox {
   async attachWork(): Promise<void> {
     await this.#attachOnce('work', async () => {
       await this.layout.refresh('sent')
-      if (!this.layout.isRecovered) await this.#runInside("copy the job's files", { argv: ['/bin/sh', '-c', COPY_WORK] })
+      if (!this.layout.isRecovered)
+        await this.#runInside("copy the job's files", { argv: ['/bin/sh', '-c', COPY_WORK] })
     })
   }
 

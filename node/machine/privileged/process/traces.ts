@@ -21,7 +21,7 @@ import {
 import { namesIn, readText } from '../host/read.ts'
 import { until } from '../host/wait.ts'
 import { deleteFolder } from '../host/remove-folder.ts'
-import { isMarkedAsKept, keepOnly } from '../kept-files.ts'
+import { isMarkedAsKept, keepOnly } from '../sandbox/kept-files.ts'
 import { type JobName, NAME_PATTERN } from '../names.ts'
 import { findScratch } from './host.ts'
 import { findFilesOf, userOf } from './users.ts'

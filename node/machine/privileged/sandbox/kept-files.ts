@@ -5,8 +5,8 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { namesIn } from './host/read.ts'
-import { deleteFolder } from './host/remove-folder.ts'
+import { namesIn } from '../host/read.ts'
+import { deleteFolder } from '../host/remove-folder.ts'
 
 const MARK = 'keeps-files'
 
