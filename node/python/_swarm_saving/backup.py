@@ -36,7 +36,7 @@ class Backup:
     def __init__(self, member: Member, places: Places, warn: Callable[[str], None]) -> None:
         self._member, self._places, self._warn = member, places, warn
         self.uploads = Uploads(member)
-        self._room = Room(member, self.uploads, warn)
+        self._room = Room(member, self.uploads)
         self.listed = self._inherited = MemberList(member.is_lead, {})
         self.restored = Scan({}, [])
         # How many members saved what was restored.
@@ -58,28 +58,27 @@ class Backup:
         # How much of the restored files was replaced or obsolete at the last commit, and at the last cleanup.
         self._outdated, self._cleaned_for = 0, -1
 
-    def restore(self) -> str | None:
-        """Returns a text that says what was restored: '' if nothing was saved, and None if nothing could be fetched."""
+    def restore(self) -> str:
+        """Returns a text that says what was restored, or '' if nothing was saved. Raises OSError if any part fails."""
         places = self._places
         inherited, self.earlier_size = inheritance(self._member)
         wanted = {path: entry for path, entry in inherited.files.items() if places.is_here(path)}
         for path in filter(places.is_here, inherited.deleted):
             remove(places.place_of(path))
         folders = {path: Folder(*folder) for path, folder in inherited.folders.items() if places.is_here(path)}
-        marks, problems = restore(wanted, folders, places.place_of)
-        # The lead of a running attempt deletes objects as it goes.
-        if self._member.number < FIRST_ADDED:
-            for problem in problems:
-                self._warn(f"not restored from an earlier attempt: {problem}")
-            inherited.left_out.update(_sample({path: "grows" in wanted[path] for path in wanted.keys() - marks.keys()}))
+        # The lead of a running attempt deletes objects as it goes. Older checkpoints may have given up their room.
+        is_added = self._member.number >= FIRST_ADDED
+        marks = restore(wanted, folders, places.place_of, wanted if is_added else self._room.older_checkpoints(wanted))
+        if not is_added:
+            inherited.left_out.update(_sample(wanted.keys() - marks.keys()))
         here = {path: wanted[path] for path in marks}
         self.listed = self._inherited = inherited
-        self.restored = Scan(marks, places.scan().deleted)
+        self.restored = places.scan()._replace(marks=marks)
         self.uploads.entries, self.uploads.marks = dict(here), dict(marks)
         self._needed = inherited.keys()
         self._headway = Headway(self._member.attempt, inherited.files)
         self._record()
-        return describe(here) if here or not wanted else None
+        return describe(here)
 
     def _record(self) -> None:
         """Tells the packer of the result what was restored, and what is missing."""
@@ -148,10 +147,11 @@ class Backup:
         finally:
             self.uploads.keep_only(marks)
         self.uploads.keep_only(files)
-        growing = {path for path, file in written.items() if file.has_grown and not may_be_checkpoint(path)}
-        for path in growing & files.keys():
-            files[path]["grows"] = True
-        left_out = {**_sample({path: path in growing for path in marks.keys() - files.keys()}), **inherited.left_out}
+        for path, entry in files.items():
+            entry.pop("twin", None)
+            if scan.twins and path in scan.twins:
+                entry["twin"] = scan.twins[path]
+        left_out = {**_sample(marks.keys() - files.keys()), **inherited.left_out}
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
@@ -245,9 +245,9 @@ class Backup:
                     storage.remove(key)
 
 
-def _sample(left_out: dict[str, bool]) -> dict[str, bool]:
-    tops: dict[tuple[str, bool], list[str]] = {}
+def _sample(left_out: set[str]) -> dict[str, bool]:
+    tops: dict[str, list[str]] = {}
     for path in sorted(left_out):
         if not is_log(path):
-            tops.setdefault((top_of(path), left_out[path]), []).append(path)
-    return {path: left_out[path] for paths in tops.values() for path in paths[:: 1 + len(paths) // _MAX_LEFT_OUT]}
+            tops.setdefault(top_of(path), []).append(path)
+    return {path: False for paths in tops.values() for path in paths[:: 1 + len(paths) // _MAX_LEFT_OUT]}

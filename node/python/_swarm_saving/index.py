@@ -16,6 +16,7 @@ from _swarm_files import ray_results
 from swarm import storage
 
 # A file: `by` (attempt and member), `size` and `mtime`, and a `link` or else `mode`, `crc`, and a `key` or `parts`.
+# Hard links to one file have the same `twin`.
 Entry = dict[str, Any]
 # The key of an object, an offset in it, and a number of bytes.
 Part = tuple[str, int, int]

@@ -134,20 +134,14 @@ def main() -> None:
     source = io.FileIO(0, closefd=False)
     settings = json.loads(source.readline())
     member = Member(**settings["member"])
-    early: list[str] = []
-    has_begun = False
-
-    def warn(problem: str) -> None:
-        # The program has no log before it begins.
-        (warn_once if has_begun else early.append)(problem)
-
-    saver = Saver(member, Places(**settings["places"]), warn, lambda files, copies: say(saved=files, copies=copies))
+    try:
+        saver = Saver(member, Places(**settings["places"]), warn_once, lambda files, copies: say(saved=files, copies=copies))
+    except OSError as error:
+        say(unrestored=str(error))
+        raise
     if member.attempt > 1:
         say(restored=saver.restored)
     if source.readline() == b"begin\n":
-        has_begun = True
-        for problem in early:
-            warn(problem)
         Session(saver).run(source)
 
 

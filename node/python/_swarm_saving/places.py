@@ -40,6 +40,12 @@ class Scan(NamedTuple):
     deleted: list[str]
     # The parents of those files, and the empty directories that were made.
     folders: dict[str, Folder] | None = None
+    # For each name of a file with several, the first of them.
+    twins: dict[str, str] | None = None
+
+    @property
+    def empty_folders(self) -> set[str]:
+        return {path for path, folder in (self.folders or {}).items() if folder.is_empty}
 
 
 class Places:
@@ -101,9 +107,13 @@ class Places:
     def scan(self) -> Scan:
         """Raises FileNotFoundError if the program deletes an uploaded directory meanwhile."""
         deleted = changes.deleted(self._work, self._sent) if os.path.isdir(self._sent) else []
-        made: list[str] = []
-        marks = {path: mark_of(info) for path, info in self._written(made)}
-        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, made))
+        skipped: dict[str, os.stat_result] = {}
+        written = dict(self._written(skipped))
+        twins = _twins({**skipped, **written})
+        # An upload that has only got another name is saved too, so that both names return as one file.
+        written.update({path: skipped[path] for path in twins.keys() & skipped.keys()})
+        marks = {path: mark_of(info) for path, info in written.items()}
+        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, list(skipped)), twins)
 
     def _folders(self, marks: dict[str, Mark], made: list[str]) -> dict[str, Folder]:
         # A program would take an empty checkpoint for its newest one.
@@ -129,16 +139,16 @@ class Places:
         prefix = self._subdir and f"{self._subdir}/"
         return f"work/{name[len(prefix) :]}" if name.startswith(prefix) else f"repository/{name}"
 
-    def _written(self, made: list[str]) -> Iterator[tuple[str, os.stat_result]]:
-        """Adds to `made` what may be a new directory."""
+    def _written(self, skipped: dict[str, os.stat_result]) -> Iterator[tuple[str, os.stat_result]]:
+        """Adds to `skipped` what else is new or differs from the upload, such as a directory."""
         for name, info in changes.changed(
-            self._work, self._sent, self._layer, onskip=lambda name, _: made.append(self._in_work(name))
+            self._work, self._sent, self._layer, onskip=lambda name, info: skipped.update({self._in_work(name): info})
         ):
             yield self._in_work(name), info
         for area in self._areas.keys() - {"work", "repository"}:
             for name, info in self._written_in(area):
                 if stat.S_ISDIR(info.st_mode):
-                    made.append(f"{area}/{name}")
+                    skipped[f"{area}/{name}"] = info
                 else:
                     yield f"{area}/{name}", info
 
@@ -146,6 +156,14 @@ class Places:
         if self._outside and area in self._outside.folders:
             return self._outside.written(area)
         return image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
+
+
+def _twins(found: dict[str, os.stat_result]) -> dict[str, str]:
+    names: dict[tuple[int, int], list[str]] = {}
+    for path, info in found.items():
+        if info.st_nlink > 1 and stat.S_ISREG(info.st_mode):
+            names.setdefault((info.st_dev, info.st_ino), []).append(path)
+    return {path: paths[0] for paths in map(sorted, names.values()) if len(paths) > 1 for path in paths}
 
 
 def _all_below(root: str) -> Iterator[tuple[str, os.stat_result]]:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import functools
 import heapq
 import os
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Callable
 
 from _swarm_root import placed
@@ -25,18 +26,26 @@ _MAX_STEPS, _TICK_S = 100, 0.01
 
 
 def restore(
-    files: dict[str, Entry], folders: dict[str, Folder], place_of: Callable[[str], str]
-) -> tuple[dict[str, Mark], list[str]]:
-    """Fetches the files. Returns the marks of those that are here now, and a sentence for each of the others."""
-    marks, problems, broken = {}, [], set()
+    files: dict[str, Entry], folders: dict[str, Folder], place_of: Callable[[str], str], spare: Container[str]
+) -> dict[str, Mark]:
+    """Fetches the files, and returns their marks. Raises OSError unless only `spare` ones are no longer stored."""
+    marks, broken = {}, set()
+    twins: dict[tuple[str, int, int], str] = {}
     get_pack = functools.lru_cache(1)(storage.get)
+    empty = [path for path, folder in folders.items() if folder.is_empty]
+    _clear_way(files, empty, place_of)
     # In this order, each pack is fetched once.
     for path in sorted(files, key=lambda each: [key for key, _, _ in parts_of(files[each])]):
+        entry, place = files[path], place_of(path)
         try:
-            _place(files[path], place_of(path), get_pack)
-            marks[path] = mark_of(os.lstat(place_of(path)))
+            _place(entry, place, get_pack)
+            if "twin" in entry:
+                # Members may have saved different files under these names.
+                _link(twins.setdefault((entry["twin"], entry["size"], entry["crc"]), place), place)
+            marks[path] = mark_of(os.lstat(place))
         except OSError as error:
-            problems.append(f"{shown(path)}: {error}")
+            if path not in spare or not isinstance(error, FileNotFoundError):
+                raise OSError(f"{shown(path)}: {error}") from error
             broken.add(whole_of(path))
     for path in files:
         # A program would take a part of a checkpoint for its newest one.
@@ -46,15 +55,50 @@ def restore(
                     os.remove(place_of(path))
                 os.removedirs(os.path.dirname(place_of(path)))
     times = {path: files[path]["mtime"] for path in marks}
+    for path in empty:
+        os.makedirs(place_of(path), exist_ok=True)
     for path, folder in folders.items():
         with contextlib.suppress(OSError):
-            if folder.is_empty:
-                os.makedirs(place_of(path), exist_ok=True)
-            if os.path.isdir(place_of(path)) and not os.path.islink(place_of(path)):
+            if _is_folder(place_of(path)):
                 os.chmod(place_of(path), folder.mode | 0o700)
                 times[path] = folder.mtime_ns
     _set_times(sorted((mtime, place_of(path)) for path, mtime in times.items()))
-    return {path: mark_of(os.lstat(place_of(path))) for path in marks}, problems
+    return {path: mark_of(os.lstat(place_of(path))) for path in marks}
+
+
+def _clear_way(files: dict[str, Entry], empty: list[str], place_of: Callable[[str], str]) -> None:
+    """Removes the uploads that the program has replaced with something of another type."""
+    folders = set()
+    for path in {*empty, *(path.rpartition("/")[0] for path in files)}:
+        while "/" in path:
+            folders.add(path)
+            path = path.rpartition("/")[0]
+    # Parents come first, so that nothing is removed through a link.
+    for path in sorted(folders | files.keys()):
+        if _is_folder(place_of(path)) != (path in folders):
+            remove(place_of(path))
+
+
+def _link(first: str, place: str) -> None:
+    if first != place:
+        partial = _partial_beside(place)
+        try:
+            os.link(first, partial)
+        except OSError as error:
+            # Areas that shared a file system on the last provider may not share one here.
+            if error.errno != errno.EXDEV:
+                raise
+        else:
+            os.replace(partial, place)
+
+
+def _partial_beside(place: str) -> str:
+    """A suffix could make the name too long, or that of another saved file."""
+    return os.path.join(os.path.dirname(place), f".swarm-restore-{os.urandom(8).hex()}")
+
+
+def _is_folder(place: str) -> bool:
+    return os.path.isdir(place) and not os.path.islink(place)
 
 
 def _set_times(times: list[tuple[int, str]]) -> None:
@@ -70,7 +114,7 @@ def _set_times(times: list[tuple[int, str]]) -> None:
 
 
 def remove(place: str) -> None:
-    if os.path.isdir(place) and not os.path.islink(place):
+    if _is_folder(place):
         shutil.rmtree(place)
     elif os.path.lexists(place):
         os.remove(place)
@@ -78,8 +122,7 @@ def remove(place: str) -> None:
 
 def _place(entry: Entry, target: str, get_pack: Callable[[str], bytes]) -> None:
     os.makedirs(os.path.dirname(target), exist_ok=True)
-    # A suffix could make the name too long, or that of another saved file.
-    partial = os.path.join(os.path.dirname(target), f".swarm-restore-{os.urandom(8).hex()}")
+    partial = _partial_beside(target)
     try:
         if "link" in entry:
             os.symlink(placed(entry["link"]), partial)

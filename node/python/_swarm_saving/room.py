@@ -1,4 +1,4 @@
-"""Uploads as much of a snapshot as fits into the storage, the newest checkpoints first."""
+"""Uploads a snapshot whole. Only older checkpoints are left out if the storage has no room for them."""
 
 from __future__ import annotations
 
@@ -7,18 +7,10 @@ import errno
 import time
 from collections import Counter
 from http import HTTPStatus
-from typing import Callable, NamedTuple
+from typing import NamedTuple
 
 from _swarm_saving import index
-from _swarm_saving.groups import (
-    family_of,
-    group_of,
-    is_checkpoint,
-    is_log,
-    is_weights,
-    may_be_checkpoint,
-    without_numbers,
-)
+from _swarm_saving.groups import family_of, group_of, is_log, may_be_checkpoint, without_numbers
 from _swarm_saving.index import Entry, is_experiment, parts_of
 from _swarm_saving.member import Member
 from _swarm_saving.places import Mark, shown
@@ -31,8 +23,8 @@ MAX_FILES = 200_000
 _MAX_JOB_OBJECTS, _CHECKPOINT_OBJECTS = 9_000, 200
 # Each object takes round trips and disk syncs, so only the first small files get their own.
 _FEW_OBJECTS, _PACKED_BYTES = 200, 1 << 20
-# The shares of the storage below which a directory is tiny, above which it is bulky, and that lists may take.
-_TINY, _BULKY, _FOR_LISTS = 0.00002, 0.1, 0.01
+# The shares of the storage above which a file is bulky, and that lists may take.
+_BULKY, _FOR_LISTS = 0.1, 0.01
 _RETRY_S = 300
 
 
@@ -40,7 +32,6 @@ class Rank(enum.IntEnum):
     CHECKPOINT = enum.auto()
     OTHER = enum.auto()
     OLDER_CHECKPOINT = enum.auto()
-    EXPERIMENT = enum.auto()
 
 
 class Batch(NamedTuple):
@@ -60,17 +51,17 @@ def whole_of(path: str) -> str | None:
 
 
 class Room:
-    def __init__(self, member: Member, uploads: Uploads, warn: Callable[[str], None]) -> None:
-        self._max_bytes, self._uploads, self._warn = member.max_bytes, uploads, warn
+    def __init__(self, member: Member, uploads: Uploads) -> None:
+        self._max_bytes, self._uploads = member.max_bytes, uploads
         self._max_objects = _MAX_JOB_OBJECTS // member.size
-        # When each batch that had no room is tried again.
+        # When each older checkpoint that had no room is tried again.
         self._retry_at: dict[str, float] = {}
 
     def fill(self, snapshot: Snapshot, marks: dict[str, Mark], saved: dict[str, Entry]) -> dict[str, Entry]:
-        """Returns the files that are stored. Raises OSError if the `saved` ones are worth more."""
+        """Returns the files that are stored. Raises OSError if the `saved` ones have to stay instead."""
         uploads = self._uploads
         batches = self._batches(marks)
-        earlier = self._batches({path: Mark(entry["size"], entry["mtime"], 0, 0) for path, entry in saved.items()})
+        earlier = self._stored_batches(saved)
         listed: list[Batch] = []
         count = 0
         for batch in batches:
@@ -95,24 +86,20 @@ class Room:
             stored = [path for path in batch.paths if uploads.has(path, marks[path])]
             if len(stored) == len(batch.paths) or whole_of(batch.paths[0]) is None:
                 files.update({path: uploads.entries[path] for path in stored})
-            if len(stored) < len(batch.paths) and self._is_needed(batch, batches, earlier):
-                raise OSError(f"{shown(batch.name)} does not fit, so the last backup stays")
+            if len(stored) < len(batch.paths) and batch.rank != Rank.OLDER_CHECKPOINT:
+                self._leave_out(batch, "the storage is full")
         return files
 
-    def _is_needed(self, batch: Batch, batches: list[Batch], earlier: list[Batch]) -> bool:
-        """Whether a program would resume from this batch, and the last backup has an earlier version of it."""
-        if batch.rank == Rank.EXPERIMENT:
-            resumes = not any(each.rank == Rank.CHECKPOINT for each in batches)
-        else:
-            resumes = batch.rank == Rank.CHECKPOINT and (
-                is_weights(batch.name) or is_checkpoint(group_of(batch.paths[0]))
-            )
-        return resumes and any(without_numbers(each.name) == without_numbers(batch.name) for each in earlier)
+    def older_checkpoints(self, saved: dict[str, Entry]) -> set[str]:
+        return {path for each in self._stored_batches(saved) if each.rank == Rank.OLDER_CHECKPOINT for path in each.paths}
+
+    def _stored_batches(self, saved: dict[str, Entry]) -> list[Batch]:
+        return self._batches({path: Mark(entry["size"], entry["mtime"], 0, 0) for path, entry in saved.items()})
 
     def _put(self, batch: Batch, snapshot: Snapshot, saved: dict[str, Entry], earlier: list[Batch]) -> None:
         uploads = self._uploads
         new = [path for path in batch.paths if not uploads.has(path, snapshot.marks[path])]
-        if not new or time.monotonic() < self._retry_at.get(batch.name, 0):
+        if not new or (batch.rank == Rank.OLDER_CHECKPOINT and time.monotonic() < self._retry_at.get(batch.name, 0)):
             return
         prefixes = {path: uploads.prefix_of(path, snapshot) for path in new}
         new_bytes = sum(snapshot.marks[path].size - prefix.size for path, prefix in prefixes.items())
@@ -121,7 +108,7 @@ class Room:
             free = _gb(max(0, new_bytes - lacking_bytes))
             raise OSError(
                 errno.ENOSPC,
-                f"it has {_gb(new_bytes)}, and of the {_gb(self._max_bytes)} for saved files {free} are free",
+                f"it has {_gb(new_bytes)}, and of the {_gb(self._max_bytes)} for saved files {free} are free (see --max-saved)",
             )
         batch_suffix = self._suffix_for(batch, len(new))
         for path in new:
@@ -143,11 +130,10 @@ class Room:
         max_objects = _FEW_OBJECTS if is_small else self._max_objects
         if len(self._uploads.sizes) + count > max_objects + is_resumed_from * _CHECKPOINT_OBJECTS:
             return PACK
-        is_spare = batch.rank == Rank.EXPERIMENT or (not is_resumed_from and batch.size > _BULKY * self._max_bytes)
-        return SPARE if is_spare else ""
+        return SPARE if batch.rank == Rank.OLDER_CHECKPOINT and batch.size > _BULKY * self._max_bytes else ""
 
     def _evict(self, batch: Batch, lacking_bytes: float, saved: dict[str, Entry], earlier: list[Batch]) -> bool:
-        """Takes room from less important files of the last backup, if they have enough. Its newest checkpoints stay."""
+        """Takes room from older checkpoints of the last backup, if they have enough."""
         victims = []
         keys: set[str] = set()
         # A pack stays while any other file is in it.
@@ -155,7 +141,7 @@ class Room:
         for other in reversed(earlier):
             if lacking_bytes <= 0 or self._order(other) <= self._order(batch):
                 break
-            if other.rank != Rank.CHECKPOINT and other.name != batch.name:
+            if other.rank == Rank.OLDER_CHECKPOINT and other.name != batch.name:
                 users = users or Counter(key for entry in saved.values() for key, _, _ in parts_of(entry))
                 used = [key for path in other.paths for key, _, _ in parts_of(saved[path])]
                 users.subtract(used)
@@ -171,12 +157,11 @@ class Room:
         return True
 
     def _leave_out(self, batch: Batch, reason: str) -> None:
-        if batch.rank != Rank.CHECKPOINT:
-            self._retry_at[batch.name] = time.monotonic() + _RETRY_S
+        """Progress that is saved without its data would make the next attempt skip work."""
         if batch.rank != Rank.OLDER_CHECKPOINT:
-            self._warn(
-                f"{shown(batch.name if '/' in batch.name else min(batch.paths))} is not saved for another attempt: {reason}"
-            )
+            name = shown(batch.name if "/" in batch.name else min(batch.paths))
+            raise OSError(f"{name} does not fit, so the last backup stays: {reason}")
+        self._retry_at[batch.name] = time.monotonic() + _RETRY_S
 
     def _batches(self, marks: dict[str, Mark]) -> list[Batch]:
         """In the order of their importance."""
@@ -189,20 +174,15 @@ class Room:
         series: dict[str, int] = {}
         for name, paths in named.items():
             rank, time_ns = Rank.OTHER, marks[paths[0]].mtime_ns
-            if is_experiment(name):
-                rank = Rank.EXPERIMENT
-            elif may_be_checkpoint(paths[0]):
+            if not is_experiment(name) and may_be_checkpoint(paths[0]):
                 is_newest = series.setdefault(_series_of(name), time_ns) == time_ns
                 rank = Rank.CHECKPOINT if is_newest else Rank.OLDER_CHECKPOINT
             batches.append(Batch(rank, sum(marks[path].size for path in paths), name, paths))
         return sorted(batches, key=self._order)
 
     def _order(self, batch: Batch) -> tuple[int, int]:
-        """Small ones come first, since a large one may be a download. Older checkpoints stay in the order of their age."""
-        if batch.rank == Rank.OLDER_CHECKPOINT:
-            return batch.rank, 0
-        is_tiny = batch.size < _TINY * self._max_bytes and batch.name.count("/") <= 1
-        return (0 if is_tiny else batch.rank), batch.size
+        """Older checkpoints stay in the order of their age."""
+        return batch.rank, 0 if batch.rank == Rank.OLDER_CHECKPOINT else batch.size
 
 
 def _series_of(name: str) -> str:

@@ -167,7 +167,7 @@ class Saver:
             self.moments.end_wait()
             self._commit(self._uploader.submit(self._store, snapshot, capture.scan).result())
         self.moments.accept(capture.unfinished)
-        self._saved, self._saved_size, self._saved_at = Scan(snapshot.marks, capture.scan.deleted), size, now
+        self._saved, self._saved_size, self._saved_at = capture.scan._replace(marks=snapshot.marks), size, now
         self._misses = self._own_misses = 0
         return ""
 
@@ -180,6 +180,9 @@ class Saver:
         scanned_at = time.monotonic()
         changed = {path: mark for path, mark in scan.marks.items() if saved.marks.get(path) != mark}
         writers = find_writers(self._places, changed)
+        if twins := scan.twins:
+            of_first = {twins[path]: writer for path, writer in writers.items() if path in twins}
+            writers.update({path: of_first[first] for path, first in twins.items() if first in of_first})
         # A file that was finished since the scan must not look as if it was closed first and rewritten later.
         closed = self._places.marks_of(changed.keys() - writers.keys())
         self._history.note(now, scan._replace(marks={**scan.marks, **closed}), writers)
@@ -190,7 +193,7 @@ class Saver:
         own = {
             **self.moments.report(changed),
             "number": self._member.number,
-            "is_new": has_changes or has_deletions or is_resized,
+            "is_new": has_changes or has_deletions or is_resized or scan.empty_folders != saved.empty_folders,
             "is_blank": not self._member.is_lead and self._history.is_blank(),
             "obsolete": self.backup.obsolete(scan.marks),
             # The lead cannot see how a file in its shared directories was opened.
@@ -225,6 +228,7 @@ class Saver:
             again = self._scan()
             # It does not matter how an unfinished file goes on.
             is_same = {path: mark for path, mark in again.marks.items() if path not in unfinished} == marks
+            is_same &= again.empty_folders == scan.empty_folders
             if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
                 return Capture(scan, unfinished, "")
         return Capture(scan, unfinished, _CHANGING)

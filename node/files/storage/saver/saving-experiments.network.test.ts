@@ -61,7 +61,7 @@ for (const [whose, member] of [
   ['the lead', 'one'],
   ['another member', 'Member("other", member=1, members=2)']
 ])
-  test(`experiments give their room to a file of ${whose}, and no part of them is restored`, async (t) => {
+  test(`experiments keep their room if a later file of ${whose} does not fit`, async (t) => {
     const program = `
 checkpoint(one, 1, "a" * 600_000)
 one.rest()
@@ -69,9 +69,9 @@ writer = ${member}
 writer.write("model.pt", "b" * 600_000)
 writer.rest()
 two = restarted()
-print(len(two.read("model.pt")), files_of(two), two.note()["missing"][0]["directory"])
+print(os.listdir(two.places["work"]), *files_of(two), "model.pt does not fit" in writer.problems[-1])
 `
-    t.deepEqual(await linesOf(t, program), ['600000 [] ray_results/run'])
+    t.deepEqual(await linesOf(t, program), ['[] checkpoint_1/model state.json True'])
   })
 
 test('experiments outlast an attempt whose lead saved nothing', async (t) => {

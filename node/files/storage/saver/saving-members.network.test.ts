@@ -78,30 +78,21 @@ print(quick.names())
   ])
 })
 
-test('a checkpoint of which a part cannot be fetched does not hide the one before', async (t) => {
-  const lines = await run(
-    t,
-    `
+test('a restore fails if a part is gone, unless that is an older checkpoint which gave up its room', async (t) => {
+  const program = `
 one = Member("one")
 for step in (1, 2):
     for name in ("model.pt", "state.json"):
         one.write(f"out/checkpoint-{step}/{name}", name, 1000 * step)
     one.rest()
-storage.remove(one.saved["work/out/checkpoint-2/state.json"]["key"])
-two = Member("two", attempt=2)
-print(two.restored)
-print(os.listdir(os.path.join(two.places["work"], "out")), two.problems)
-two.rest()
-print(len(two.names()))
-for path, entry in one.saved.items():
-    if "checkpoint-1" in path:
-        storage.remove(entry["key"])
-print(Member("three", attempt=3).restored)
-`
-  )
-  t.regex(lines[0]!, /^out\/checkpoint-1, as of /)
-  t.regex(lines[1]!, /^\['checkpoint-1'\] \["not restored from an earlier attempt: out\/checkpoint-2\/state\.json: /)
-  t.deepEqual(lines.slice(2), ['2', 'None'])
+for step in (1, 2):
+    storage.remove(one.saved[f"work/out/checkpoint-{step}/state.json"]["key"])
+    try:
+        two = Member("two", attempt=2)
+        print(os.listdir(two.places["work"] + "/out"), *{each["directory"] for each in two.note()["missing"]})
+    except OSError as error:
+        print(str(error).partition(":")[0])`
+  t.deepEqual(await run(t, program), ["['checkpoint-2'] work/out/checkpoint-1", 'out/checkpoint-2/state.json'])
 })
 
 test("a worker that joins a later attempt gets the restored files, and completes checkpoints in a lost one's place", async (t) => {

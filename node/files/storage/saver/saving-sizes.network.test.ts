@@ -79,31 +79,19 @@ one.rest()`
   t.true(read('rows') === `${'x'.repeat(17 << 20)}end\n`)
 })
 
-test('a download gives way to the checkpoint, and is missing until it is written again', async (t) => {
-  const program = `
+for (const name of ['model.pt', 'vectors.dat', 'data/set.tar'])
+  test(`the last backup stays whole while the next ${name} does not fit`, async (t) => {
+    const program = `
 one = Member("one", max_bytes=1000)
-one.write("data/set.tar", "d" * 800)
-one.rest()
-one.write("model.pt", "m" * 400)
-one.rest()
-two = Member("two", attempt=2)
-print(*two.names(), *(each["path"] for each in two.note()["missing"]))
-two.write("data/set.tar")
-print(two.note())`
-  t.deepEqual(await run(t, program), ['work/model.pt work/data/set.tar', '{}'])
-})
-
-test('the last backup stays whole if the next checkpoint does not fit', async (t) => {
-  const program = `
-one = Member("one", max_bytes=1000)
-for step in "12":
-    one.write("model.pt", step * 600)
-    one.write("rows.csv", step)
+for step, size in ("1", 600), ("2", 600), ("3", 300):
+    one.write("${name}", step * size)
+    one.write("position", step)
     one.rest()
-two = Member("two", attempt=2)
-print(two.read("model.pt")[0], two.read("rows.csv"), one.problems[-1].partition(": ")[2])`
-  t.deepEqual(await run(t, program), ['1 1 model.pt does not fit, so the last backup stays'])
-})
+    two = Member("two", attempt=2)
+    print(two.read("${name}")[0], two.read("position"))
+print(one.problems[-1].split(": ")[1])`
+    t.deepEqual(await run(t, program), ['1 1', '1 1', '3 3', `${name} does not fit, so the last backup stays`])
+  })
 
 test('an old checkpoint that did not fit is not missing once the program has deleted a newer one', async (t) => {
   const program = `

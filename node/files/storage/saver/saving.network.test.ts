@@ -50,6 +50,38 @@ print(oct(os.stat("../plots/loss").st_mode & 0o777), os.listdir(two.places["outp
   t.deepEqual(await run(t, program), ['1000.5 1001.5 1002.5 1003.5', "0o750 ['samples']"])
 })
 
+/** Shell commands that run beside the uploads `dir/a` and `file`. A backup follows each of them. */
+const CHANGES: Record<string, string[]> = {
+  'a directory that became a link': ['mv dir first; ln -s first dir'],
+  'a directory that became a file': ['rm -r dir; echo 1 > dir'],
+  'a file that became a directory': ['rm file; mkdir -p file/in; echo 1 > file/in/a'],
+  'a file that became an empty directory': ['rm file; mkdir file'],
+  'hard links': ['echo 1 > a; echo 1 > copy', 'ln a dir/b; ln a c', 'echo 2 >> c'],
+  'a hard link to an upload': ['ln file second'],
+  'a hard link that became a copy': ['echo 1 > a; ln a b', 'cp -p a c; mv c b'],
+  'empty directories as the only change': ['mkdir -p done/1 lock', 'mkdir done/2; rmdir lock'],
+  'progress in .cache': ['mkdir .cache; echo 1 > .cache/position']
+}
+
+for (const [title, commands] of Object.entries(CHANGES))
+  test(`two restarts keep ${title}`, async (t) => {
+    const program = `
+def tree(member):
+    listing = "find . -printf '%p %y %l\\n' -type f -printf '%p %n\\n' -exec grep -H '' {} + | sort"
+    print(subprocess.check_output(listing, shell=True, cwd=member.places["work"]))
+one = Member("one", uploads=["dir/a", "file"])
+for command in ${JSON.stringify(commands)}:
+    subprocess.run(command, shell=True, check=True, cwd=one.places["work"])
+    one.rest()
+tree(one)
+for attempt in 2, 3:
+    later = Member("later", attempt, uploads=["dir/a", "file"])
+    tree(later)
+    later.rest()`
+    const [written, ...restored] = await run(t, program)
+    t.deepEqual(restored, [written, written])
+  })
+
 test('a pipe does not block saving, and a restored file does not displace one with a suffix', async (t) => {
   const program = `
 one = Member("one")
@@ -274,13 +306,13 @@ one.write("data.bin", "x" * 700)
 one.write("state.json", "x" * 100)
 one.rest()
 one.rest()
-print(one.names(), len(storage.ls("files")))
-print(one.problems)
+print(one.names())
+print(one.problems[-1])
 `
   )
   t.is(lines[0], "['work/checkpoint-2/model.pt', 'work/checkpoint-3/model.pt']")
-  t.is(lines[1], "['work/checkpoint-2/model.pt', 'work/checkpoint-3/model.pt', 'work/state.json'] 3")
-  t.regex(lines[2]!, /^\['data\.bin is not saved for another attempt: [^']+'\]$/)
+  t.is(lines[1], lines[0])
+  t.regex(lines[2]!, /data\.bin does not fit, so the last backup stays/)
 })
 
 for (const [end, lines] of Object.entries({ exited: ['{"saved": 1, "copies": 1}'], killed: [] }))

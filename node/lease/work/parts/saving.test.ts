@@ -106,7 +106,6 @@ test('a later attempt of a restartable job restores its files, and its lead says
       /resumes from its saved files: a.pt/,
       { member: { is_lead: true, is_resilient: false, peer: '' }, places: { has_ray_results: true } }
     ],
-    [null, {}, 2, /could not be downloaded/, { member: { number: 1, peer: 'me' } }],
     [
       'a.pt',
       syncLocal,
@@ -150,16 +149,22 @@ test('files are saved before a stop, and after the end unless a signal may have 
   }
 })
 
-test('a saver that exits does not hold up the start or the stop, and its crash is reported', async (t) => {
+test('a saver that exits fails the restore, does not hold up the stop, and its crash is reported', async (t) => {
   for (const code of [1, 0, null]) {
     const { saving, seen, exit } = open([], { driver: 'other' })
     const restoring = saving.restore()
     saving.begin()
     exit(code)
-    await restoring
+    await t.throwsAsync(restoring, { message: /could not be restored: the saver has exited/ })
     await saving.flush(1, NEVER)
     t.regex(seen.log.join(), code === 1 ? /the saver exited with 1/ : /^$/)
   }
+})
+
+test('a restore that failed in part keeps the program from starting', async (t) => {
+  const { saving, seen } = open([{ unrestored: 'a.pt: No space left on device' }], {})
+  await t.throwsAsync(saving.restore(), { message: /could not be restored: a\.pt: No space/ })
+  t.deepEqual(seen.log, [])
 })
 
 test("the saver's reports become events, and only its first 20 problems reach the log", async (t) => {

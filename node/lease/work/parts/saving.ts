@@ -46,8 +46,8 @@ export class LeaseSaving {
   /** Set on the lead if the members save together. */
   barrier: Barrier | undefined
   readonly #options: LeaseSavingOptions
-  /** What was restored, '' if nothing had been saved. Undefined if the saver failed before reporting it. */
-  readonly #restored = Promise.withResolvers<string | undefined>()
+  /** What was restored, '' if nothing had been saved. Otherwise, why the restore failed. */
+  readonly #restored = Promise.withResolvers<string | { problem: string }>()
   readonly #flushed = Promise.withResolvers<void>()
   #saver: Promise<SandboxProcess> | undefined
   #startTimer: NodeJS.Timeout | undefined
@@ -82,6 +82,7 @@ export class LeaseSaving {
   /**
    * Restores what earlier attempts have saved, and calls `onRestored` on the lead (`info().driver`). The program starts
    * after that.
+   * @throws if any part fails, since the program would take the rest for its whole state
    */
   async restore(): Promise<void> {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
@@ -91,6 +92,8 @@ export class LeaseSaving {
       await this.#start()
       return await this.#restored.promise
     })
+    if (typeof restoredFiles !== 'string')
+      throw new Error(`the program's saved files could not be restored: ${restoredFiles.problem}`)
     // The attempt number also grows while a job is queued, but only an attempt that ran leaves peers that hold its
     // files.
     const isFirstStart = info()?.storage?.holders.length === 0 && !restoredFiles
@@ -210,24 +213,25 @@ export class LeaseSaving {
     void saver.exited.then(({ code }) => {
       if (code !== null && code !== 0)
         this.#fail(`files are not saved for another attempt: the saver exited with ${code}`)
-      this.#restored.resolve(undefined)
+      this.#restored.resolve({ problem: 'the saver has exited' })
       this.#flushed.resolve()
     })
     return saver
   }
 
   /**
-   * Handles a line from the saver. `restored` describes the restored files, or is null if none could be fetched.
+   * Handles a line from the saver. `restored` describes the restored files, and `unrestored` a failed restore.
    * `saved` counts files, and `copies` the members that hold them. The line is untrusted: the job can write to this
    * pipe.
    */
   #onLine(line: string): void {
-    const { restored, saved, copies, problem, flushed, signaled, checkpointAttempt } = tryParseJsonObject(line) ?? {}
+    const { restored, unrestored, saved, copies, problem, flushed, signaled, checkpointAttempt } =
+      tryParseJsonObject(line) ?? {}
     if (typeof restored === 'string') {
       this.#restored.resolve(restored)
       this.#options.emit('saving:restored', { what: restored })
     }
-    if (restored === null) this.#restored.resolve(undefined)
+    if (typeof unrestored === 'string') this.#restored.resolve({ problem: unrestored })
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
     if (typeof checkpointAttempt === 'number' && checkpointAttempt >= 1)
       this.#options.onCheckpoint(Math.min(Math.floor(checkpointAttempt), this.#options.attempt))
@@ -253,9 +257,7 @@ export class LeaseSaving {
   }
 }
 
-function restoreMessage(restoredFiles: string | undefined): string {
-  if (restoredFiles === undefined)
-    return 'the program starts from the beginning, because its saved files could not be downloaded'
+function restoreMessage(restoredFiles: string): string {
   if (restoredFiles === '')
     return 'the program starts again; none of its files had been saved, except any in swarm.storage'
   return `the program resumes from its saved files: ${restoredFiles}`
