@@ -29,7 +29,7 @@ export const STATE_TIMERS: Readonly<Record<JobState, readonly TimerName[]>> = Ob
   planned: [],
   awarding: ['repeat', 'grants'],
   committing: ['repeat'],
-  forming: ['repeat'],
+  forming: ['repeat', 'watch'],
   withdrawing: ['repeat'],
   running: ['repeat', 'watch', 'renew'],
   finishing: ['repeat'],

@@ -38,7 +38,7 @@ import type { RequesterRecord } from './records.ts'
 import { onPeersRemoved } from './removal/removal.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
-import { awaitStart, noteAbsence, noteSlowLead, onHeard, onLeadOverdue, watchMembers } from './running/silence.ts'
+import { awaitStart, noteAbsence, noteSlowLead, onHeard, onLeadOverdue, watchMembers, watchRestore } from './running/silence.ts'
 import { onStandbyCandidates, probeTargets } from './running/probes.ts'
 import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'
@@ -202,6 +202,8 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
   if (job.state === JobState.withdrawing) return onLeadAnswer(transition, message)
   if (job.state === JobState.running && probeTargets(transition, job).includes(message.from))
     return onHeard(transition, job, message.from)
+  if (job.state === JobState.forming && probeTargets(transition, job).includes(message.from))
+    onHeard(transition, job, message.from)
   if (message.body.of === 'award') return onAwardRefused(transition, message)
   if (job.state === JobState.committing) return onCommitRefused(transition, message)
   if (message.body.code === RefusalCode.unknown) onStatusRefused(transition, job, message)
@@ -278,6 +280,7 @@ const ON_TIMER: Readonly<Record<TimerName, JobHandler>> = Object.freeze({
   window: (transition, job) => (job.state === JobState.offered ? onWindow(transition, job) : undefined),
   grants: (transition, job) => (job.state === JobState.awarding ? onGrantsGrace(transition, job) : undefined),
   watch(transition, job) {
+    if (job.state === JobState.forming) return watchRestore(transition, job)
     repeatAmendment(transition, job)
     watchMembers(transition, job)
     recruit(transition, transition.job(job.job))

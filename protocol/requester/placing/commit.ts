@@ -2,7 +2,7 @@
  * Sends the Commit, which turns the holds (short reservations of units) of all members into leases. A grant is a
  * provider's signed confirmation of its hold.
  */
-import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS } from '../../limits.ts'
+import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import type {
   Commit,
   JobId,
@@ -18,7 +18,7 @@ import { failAttempt, release } from '../attempt.ts'
 import { introducerOf } from '../introductions.ts'
 import { type Gang, type GangMember, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import { storageHolders } from '../losses.ts'
+import { lastStarted, storageHolders } from '../losses.ts'
 import { termsFor } from '../options.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { speedOfUnits } from '../../reputation/worth.ts'
@@ -107,7 +107,9 @@ export function onLease(transition: Transition, message: Signed<Lease>): void {
   const { body: lease, from } = message
   const job = transition.state.jobs[lease.job]
   const gang = gangOf(job)
-  if (job?.attempt !== lease.attempt || gang === undefined || job.state !== JobState.committing) return
+  if (job?.attempt !== lease.attempt || gang === undefined) return
+  if (job.state === JobState.forming && from === gang.driver) transition.markHeard(job.job, [from])
+  if (job.state !== JobState.committing) return
   const member = memberOf(gang, from)
   if (member?.epoch !== lease.epoch || gang.leased[from] !== undefined || lease.requester !== transition.context.self)
     return
@@ -158,6 +160,9 @@ function formWhenLeased(transition: Transition, id: JobId): void {
   transition.record({ type: 'requester/formed', job: id, attempt: job.attempt })
   transition.emit(job, 'job:leased', { peers: Object.keys(leased) })
   leaveQueues(transition, job, Object.keys(leased))
+  if (lastStarted(job) === 0) return
+  transition.markHeard(id, Object.keys(leased), { watchedMonoMs: transition.at.monoMs })
+  transition.timer(WATCH_EVERY_MS, id, 'watch')
 }
 
 function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {

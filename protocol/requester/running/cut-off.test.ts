@@ -1,7 +1,7 @@
 /** A requester whose own line is gone tells this from the loss of a provider by asking others that bid for the job. */
 import test from 'ava'
 import { others, peersOf, refusal } from '../_messages.ts'
-import { JOB, Script, specOf } from '../_script.ts'
+import { bidOf, JOB, Script, specOf } from '../_script.ts'
 
 /** A job on `nodes` of these providers. The others bid for it too. */
 const runningOn = (nodes: number, minNodes = 0, peers = ['p1', 'p2', 'p3']): Script =>
@@ -100,3 +100,39 @@ test('a lead that another member still hears is given a minute to be heard again
   t.not(passOnline(script, 8_000, others(script)).job().state, 'running')
   t.not(passSeen(runningOn(2), 70).job().state, 'running')
 })
+
+/** A job whose first provider is lost, and whose second one has just sent its Lease. */
+function restoring(): { script: Script; lead: string } {
+  const peers = ['p1', 'p2', 'p3']
+  const script = new Script().running(peers, specOf({ outlastsSilence: true }, { nodes: 1, minNodes: 1 }))
+  const left = peers.filter((peer) => !peersOf(script).includes(peer))
+  script.report({ type: 'peerGone', peer: peersOf(script)[0]! })
+  passOnline(script, 20_000, [], peersOf(script))
+  for (let seconds = 0; seconds < 100 && script.job().state !== 'offered'; seconds++) script.pass(1_000)
+  script.candidates(left)
+  for (const peer of left) script.receive(peer, bidOf({ attempt: 2, name: peer }))
+  for (let ticks = 0; ticks < 50 && script.job().state === 'offered'; ticks++) script.pass(100)
+  for (const peer of script.job().awards) script.grant(peer)
+  const lead = script.job().commit!.driver
+  return { script: script.lease(lead), lead }
+}
+
+for (const [what, answers, cutS, endsAfterS] of [
+  ['answers', 'all', 0, undefined],
+  ['is silent while others answer', 'others', 0, 16],
+  ['is silent while nobody answers', 'nobody', 0, undefined],
+  ['is silent after the requester was cut off', 'others', 20, undefined]
+] as const)
+  test(`a restoring lead that ${what} is ${endsAfterS === undefined ? 'awaited' : 'given up'}`, (t) => {
+    const { script, lead } = restoring()
+    t.is(script.pass(cutS * 1_000).job().state, 'forming')
+    let seconds: number = cutS
+    for (; seconds < 60 && script.job().state === 'forming'; seconds++)
+      for (const { to } of script.pass(1_000).sent('statusAsk')) {
+        if (to === lead && answers === 'all') script.lease(lead)
+        if (to !== lead && answers !== 'nobody')
+          script.receive(to, refusal('unknown', { of: 'commit', field: 'job', attempt: 2 }))
+      }
+    t.is(seconds, endsAfterS ?? 60)
+    t.not(script.job().state, 'withdrawing')
+  })

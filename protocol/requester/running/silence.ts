@@ -2,8 +2,11 @@
  * The requester's failure detector. It distinguishes a lost lead (`driver` in fields) from an outage of its own
  * connection.
  */
-import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
+import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import { EndCause, type PeerId, ReasonCode } from '../../messages/messages.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { failAttempt } from '../attempt.ts'
+import { lastStarted } from '../losses.ts'
 import { askStatus, loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -64,6 +67,31 @@ export function watchMembers(transition: Transition, job: Job): void {
   const mayProbe = !isOverdue || (awaitsStandby && (isPollDue || !isCutOff))
   if (mayProbe && !isRecent(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], isRecent))
     probePeers(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_PROBES : MAX_PROBES)
+  transition.timer(WATCH_EVERY_MS, job.job, 'watch')
+}
+
+/**
+ * Watches the lead of a restart until Started, while it restores the job's files. It answers each StatusAsk with its
+ * Lease. If this peer was cut off or asleep, the program may be running, so only the start's timeout applies.
+ */
+export function watchRestore(transition: Transition, job: Job): void {
+  const gang = gangOf(job)
+  if (gang === undefined || job.state !== JobState.forming || lastStarted(job) === 0) return
+  const { monoMs } = transition.at
+  const { driver } = gang
+  const { heard, watchedMonoMs, cutOffMonoMs, leadSeenMonoMs } = transition.live(job.job)
+  const heardMonoMs = heard[driver] ?? 0
+  const silentMs = monoMs - heardMonoMs
+  const isAway = monoMs - watchedMonoMs > WATCH_EVERY_MS + STALLED_MS || seemsCutOff(transition, job, gang, true)
+  const hasStayedOnline = !isAway && cutOffMonoMs <= heardMonoMs && !hasJustWoken(transition, job)
+  const limitMs = monoMs - leadSeenMonoMs <= HEARD_MS ? LOST_ALL_MS : LOST_FORMING_MS
+  if (silentMs > LOST_MS && (isLeadGone(transition, job, gang) || (hasStayedOnline && silentMs > limitMs))) {
+    const outcome = outcomeOf(EndCause.notStarted, `silent for ${Math.round(silentMs / 1000)} s`, driver)
+    return failAttempt(transition, job.job, { outcome, soft: [driver], hard: [], counted: true, settled: true })
+  }
+  transition.updateLive(job.job, { watchedMonoMs: monoMs, ...(isAway ? { cutOffMonoMs: monoMs } : {}) })
+  if (silentMs > WATCH_EVERY_MS) askStatus(transition, job)
+  if (silentMs > HEARD_MS) probePeers(transition, job, MAX_PROBES)
   transition.timer(WATCH_EVERY_MS, job.job, 'watch')
 }
 
@@ -146,7 +174,7 @@ function watchAlternatives(transition: Transition, job: Job, gang: Gang, silentM
 export function noteSlowLead(transition: Transition, peer: PeerId): void {
   for (const id of Object.keys(transition.state.live)) {
     const job = transition.state.jobs[id]
-    if (job?.state === JobState.running && gangOf(job)?.driver === peer)
+    if ((job?.state === JobState.running || job?.state === JobState.forming) && gangOf(job)?.driver === peer)
       transition.updateLive(id, { leadSeenMonoMs: transition.at.monoMs })
   }
 }
