@@ -38,7 +38,15 @@ import type { RequesterRecord } from './records.ts'
 import { onPeersRemoved } from './removal/removal.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
-import { awaitStart, noteAbsence, noteSlowLead, onHeard, onLeadOverdue, watchMembers, watchRestore } from './running/silence.ts'
+import {
+  awaitStart,
+  noteAbsence,
+  noteSlowLead,
+  onHeard,
+  onLeadOverdue,
+  watchMembers,
+  watchRestore
+} from './running/silence.ts'
 import { onStandbyCandidates, probeTargets } from './running/probes.ts'
 import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'

@@ -20,7 +20,7 @@ const REFUSED: Array<[flags: RunFlags, command: string, problem: RegExp, fix?: R
   [{ nodes: 2 }, 'hostname', /chooses the number of providers/],
   [{ nodes: '1..4' as never }, 'hostname', /chooses the number of providers/],
   [{ maxNodes: 4 }, 'hostname', /chooses the number of providers/],
-  [{ minNodes: 2 }, 'hostname', /--min-nodes/],
+  [{ minNodes: 2 }, 'hostname', /restarts with all its GPUs/, /--min-nodes 1/],
   [{ gpus: 'A100:2' }, 'hostname', /--gpus asks for 2/],
   [{ gpus: '0' }, 'hostname', /for none/],
   [{ sync: 'local' }, 'torchrun -m train', /--sync needs the same number/],
@@ -47,6 +47,7 @@ const ACCEPTED: Array<[flags: RunFlags, command: string]> = [
   [{}, 'torchrun -m train --nnodes 2 --standalone'],
   [{}, 'accelerate launch --num_processes 6 -m train'],
   [{ env: ['WORLD_SIZE=1'] }, 'torchrun --standalone -m train'],
+  [{ minNodes: 1 }, 'torchrun -m train'],
   [{ minDriver: '580' }, 'hostname']
 ]
 

@@ -40,10 +40,10 @@ interface TotalJob {
 export function totalProblem(job: TotalJob, dir = '', root = dir): Problem | undefined {
   const { totalGpus, gpus, nodes, maxNodes, minNodes, perNode, ray } = job.needs
   if (totalGpus === undefined) return undefined
-  if (nodes > 1 || maxNodes !== undefined || minNodes > 0) {
-    const flag = minNodes > 0 ? '--min-nodes' : '--nodes'
-    return [`--total-gpus chooses the number of providers, so it cannot be combined with ${flag}`, USE_NODES]
-  }
+  if (nodes > 1 || maxNodes !== undefined)
+    return ['--total-gpus chooses the number of providers, so it cannot be combined with --nodes', USE_NODES]
+  if (minNodes > 1)
+    return ['--total-gpus chooses the number of providers, and restarts with all its GPUs', 'use --min-nodes 1']
   if (gpus !== undefined && gpus.count > 1)
     return [
       `--total-gpus chooses the number of GPUs on each provider, but --gpus asks for ${gpus.count}`,

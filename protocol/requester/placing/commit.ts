@@ -36,7 +36,7 @@ import { billedGraceMs } from '../../fit/paid-grace.ts'
 import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
-import { gpusByRank, maySpanNodes, memberNeeds, totalField } from '../../fit/total.ts'
+import { gpusByRank, memberNeeds, totalField } from '../../fit/total.ts'
 
 /**
  * Commits to these grants, which are ordered best first. The best provider becomes the Ray head. The second one becomes
@@ -246,14 +246,12 @@ export function redactForRelays(
 }
 
 /**
- * The peers that may hold the run's storage. For a job on one provider, the requester itself holds a copy, because
- * there is no second member.
+ * The peers that may hold the run's storage. The requester itself holds a copy if there may be no second member.
  */
 function storageOf(job: Job, self: PeerId): PeerId[] {
   const holders = storageHolders(job)
-  const hasVaryingSize = isSplit(job) || job.spec.needs.totalGpus !== undefined
-  const wasAlone = hasVaryingSize && Object.values(job.gangs).some(({ members }) => members.length === 1)
-  return (!maySpanNodes(job.spec.needs) || wasAlone) && holders.length > 0 ? [...holders, self] : holders
+  const wasAlone = isSplit(job) && Object.values(job.gangs).some(({ members }) => members.length === 1)
+  return (job.spec.needs.nodes === 1 || wasAlone) && holders.length > 0 ? [...holders, self] : holders
 }
 
 /** The time for a deposit to be included in a block. */

@@ -2,7 +2,16 @@
  * The requester's failure detector. It distinguishes a lost lead (`driver` in fields) from an outage of its own
  * connection.
  */
-import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
+import {
+  CUT_OFF_MS,
+  HEARD_MS,
+  LOST_ALL_MS,
+  LOST_FORMING_MS,
+  LOST_MS,
+  STALLED_MS,
+  STOP_MS,
+  WATCH_EVERY_MS
+} from '../../limits.ts'
 import { EndCause, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { failAttempt } from '../attempt.ts'

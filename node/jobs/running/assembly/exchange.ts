@@ -41,7 +41,6 @@ import { TransferError, TransferErrorCode } from '../../../files/transfer/errors
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { dataHostsFor } from '../../../core/offering/data-hosts.ts'
 import { openFinalLog } from '../../../files/logs/sparse-log.ts'
-import { maySpanNodes } from '../../../../protocol/fit/total.ts'
 
 /** How often the requester copies checkpoints from a job's only provider. Anything newer is lost with that provider. */
 const COPY_SAVED_EVERY_MS = 1_000
@@ -161,7 +160,7 @@ export function openExchange(
   )
   // Stores the checkpoints that programs write to `$SWARM_STORAGE`.
   const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_STORAGE }))
-  // The provider of a restartable single-node job. It is also the job's lead (`driver`).
+  // The lead (`driver`) of a restartable job that may have no other provider, as with a range or a total of GPUs.
   const onlyProvider = (id: string): string | undefined => {
     const job = stateOf().requester.jobs[id]
     return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
@@ -184,7 +183,7 @@ export function openExchange(
     if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
     const member = gang.members.find(({ peer }) => peer === gang.driver)
-    const isOnlyWriter = gang.members.length === 1 || !maySpanNodes(job.spec.needs) || job.spec.split !== undefined
+    const isOnlyWriter = gang.members.length === 1 || job.spec.needs.nodes === 1 || job.spec.split !== undefined
     if (record === undefined || member === undefined || !isOnlyWriter) return
     if (job.awaitsFiles === true || record.unpacked.some(({ peer, missing }) => peer === member.peer && !missing))
       return
