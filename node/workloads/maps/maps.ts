@@ -18,7 +18,7 @@ import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
-import { identityOf, priceLimitOf } from '../base/reruns/identity.ts'
+import { hasUntrackedInputs, identityOf, priceLimitOf } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, hasDifferentInputs } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -186,8 +186,11 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           const comparedCode = await codeWith(previousWorker).catch(() => undefined)
           return comparedCode && identityOf({ job, env, code: comparedCode }, sharedByPieces(plan))
         }
+        const isFinished = previous?.end?.state === MapState.completed && previous.end.failed === 0
+        const isOutdated = isFinished && hasUntrackedInputs(job)
         const hasSameIdentity =
           previous !== undefined &&
+          !isOutdated &&
           (previous.identity === identity || previous.identity === (await identityWithPreviousWorker()))
         const currentRun = this.get(name)
         const isRunning = currentRun !== undefined && currentRun.setup.end === undefined
@@ -209,7 +212,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         this.drop(name)
         const results = new ResultFolder(folder.dir, plan)
         await results.adoptUnrecorded()
-        if (previous !== undefined && step === undefined && isOtherMap(previous, setup)) await results.markForBackup()
+        // What outdated results were computed from may be gone, so they are kept.
+        if (previous !== undefined && step === undefined && (isOutdated || isOtherMap(previous, setup)))
+          await results.markForBackup()
         if (!hasSameIdentity)
           for (const file of ['journal', 'outputs', HUB_PINS_FILE]) await rm(join(folder.dir, file), { force: true })
         if (!hasSameIdentity) node.costs.remove(folder.workload)

@@ -17,7 +17,8 @@ function stepOf(dir: string, text: string): StepsSubmission['steps'][number] {
   const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
   const limit = name === 'limited' ? { maxCostMicro: 5_000_000 } : {}
   const result = name === 'away' ? 'provider' : undefined
-  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0, result, ...limit }
+  const volume = name === 'cached' ? { volume: ['models:/models'] } : {}
+  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0, result, ...limit, ...volume }
   return { name, after: after === undefined ? [] : [after], job, dir, env: {} } as never
 }
 
@@ -389,4 +390,22 @@ test('each step gets the prices of the submission, from providers that may see w
   await stage.begin('private: edited.py')
   await stage.until('running', 2)
   t.like(node.submitted[1], { prices }, 'the ceiling stays if no provider answers')
+})
+
+test('a step with a named volume is kept while its pipeline is unfinished, and runs again afterwards', async (t) => {
+  const { begin, until, end } = setUp(t)
+  const steps = ['apart', 'cached', 'tell, cached']
+  await begin(...steps)
+  await until('running running waiting')
+  end('apart')
+  end('cached')
+  await until('done done running')
+  end('tell', 'failed')
+  await until('done done failed')
+  await begin(...steps)
+  await until('done done running', 4)
+  end('tell')
+  await until('done done done')
+  await begin(...steps)
+  t.is((await until('done running waiting', 5)).state, 'running')
 })

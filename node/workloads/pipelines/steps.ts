@@ -11,10 +11,10 @@ import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
-import { priceLimitOf } from '../base/reruns/identity.ts'
+import { hasUntrackedInputs, priceLimitOf } from '../base/reruns/identity.ts'
 import { checkOrder, resultsReadBy } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
-import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
+import { type SavedStep, type StepsSetup, StepsState, type StepsSubmission, type StepsView } from './setup.ts'
 import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
 import { StepPrograms } from './step-programs.ts'
@@ -153,10 +153,13 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     previousSetup?: StepsSetup
   ): Promise<SavedStep[]> {
     const merged = new Map<string, SavedStep>()
+    // An unfinished pipeline resumes, or one that begins with a download could never get past a failure.
+    const isFinished = previousSetup?.end?.state === StepsState.completed
     for (const { step, after } of topologicalSteps(packed)) {
       const previous = previousSetup?.steps.find(({ name }) => name === step.name)
       const isKept =
         previous?.key === step.key &&
+        !(isFinished && hasUntrackedInputs(step.job)) &&
         !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
         !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&

@@ -20,7 +20,7 @@ import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { Migration } from '../../../jobs/migrations/migration.ts'
 import { convertWorkloads } from '../../../jobs/migrations/workloads.ts'
 import { identityOf } from '../../base/reruns/identity.ts'
-import { setUp } from '../_maps.ts'
+import { needs, setUp } from '../_maps.ts'
 import type { MapSubmission } from '../maps.ts'
 
 const COPY = ['sh', '-c', 'echo $1; echo $1 > $1.out', '_', '{}']
@@ -262,3 +262,22 @@ test("a rerun keeps the image's variant only if the map has results", async (t) 
   }
   t.deepEqual(kept, ['', '', 'variant'])
 })
+
+for (const [what, fields] of Object.entries({
+  'a named volume': { needs, volume: ['models:/models'] },
+  egress: { needs: { ...needs, egress: 'internet' } }
+}))
+  test(`a map with ${what} resumes until it is finished, and then runs again`, async (t) => {
+    const { begin, ended, dir, output, write } = setUp(t)
+    const command = ['sh', '-c', `cat ${join(dir, '..', 'model')}-$1`, '_', '{}']
+    const run = async (models: Record<string, string>): Promise<string> => {
+      write(models)
+      await begin(['a', 'b'], command, { job: { ...fields, command } as MapSubmission['job'] })
+      await ended()
+      return read(output, 'results.txt')
+    }
+    await run({ '../model-a': 'old\n' })
+    t.is(await run({ '../model-a': 'new\n', '../model-b': 'new\n' }), 'old\nnew\n')
+    t.is(await run({}), 'new\nnew\n')
+    t.is(read(output, 'earlier-1', 'results.txt'), 'old\nnew\n')
+  })
