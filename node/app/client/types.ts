@@ -1508,7 +1508,7 @@ export interface StudyState extends WorkloadState {
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
-  /** what it waits for, or else since which trial its program has changed, or empty */
+  /** what it waits for, or else why it started anew, or empty */
   note: string
   /** from which trials on its code, data or variables were other ones */
   changes?: Array<string> | undefined
@@ -3247,7 +3247,7 @@ export interface Operations {
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
-      /** what it waits for, or else since which trial its program has changed, or empty */
+      /** what it waits for, or else why it started anew, or empty */
       note: string
       /** from which trials on its code, data or variables were other ones */
       changes?: Array<string> | undefined
@@ -5921,6 +5921,8 @@ export interface Operations {
       job: ProgramJob
       dir: string
       without?: Array<string> | undefined
+      /** the study file, relative to `dir`; editing it alone starts no study anew */
+      file?: string | undefined
       env: Record<string, string>
       output: string
       reportTimeoutMs: number

@@ -63,6 +63,7 @@ export const StudySubmitSchema = z.strictObject({
   job: ProgramJobSchema,
   dir: PackedFolder,
   without: FolderSchema.shape.without,
+  file: z.string().optional().describe('the study file, relative to `dir`; editing it alone starts no study anew'),
   env: SubmitSchema.shape.env,
   output: AbsolutePath,
   reportTimeoutMs: z.number().int().positive()

@@ -1,7 +1,10 @@
 /** Writes the results of a study: its plot, its tables and its best trial. */
+import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
+import { Backups } from '../../files/tree/backups.ts'
+import { backupPrefixOf } from '../maps/results/result-folder.ts'
 import { studyPlot } from './plot.ts'
 import { studyCsv, studyMarkdown } from './tables.ts'
 import type { StudyView } from './view.ts'
@@ -19,6 +22,14 @@ export async function hasResults({ output, endedAt = 0 }: StudyView): Promise<bo
     [output, join(output, 'best.json')].map(async (path) => await stat(path).catch(() => undefined))
   )
   return folder === undefined || (file !== undefined && file.mtimeMs + MTIME_TOLERANCE_MS >= endedAt)
+}
+
+/** Moves a study's tables and its trials' files to a backup directory. Returns a note, if there were any. */
+export async function moveResultsAside(output: string): Promise<string[]> {
+  const backups = new Backups(output, backupPrefixOf(output))
+  for (const name of ['trials', 'study.svg', 'trials.csv', 'study.md', 'best.json'])
+    if (existsSync(join(output, name))) await backups.take(name)
+  return backups.warnings
 }
 
 /** Writes `study.svg`, `trials.csv`, `study.md` and `best.json` to the study's folder. */

@@ -35,7 +35,7 @@ export const StudySchema = WorkloadSchema.extend({
   command: CommandField,
   state: z.enum(StudyState),
   reason: z.string().describe('why it was stopped or failed, or empty'),
-  note: z.string().describe('what it waits for, or else since which trial its program has changed, or empty'),
+  note: z.string().describe('what it waits for, or else why it started anew, or empty'),
   changes: z.array(z.string()).optional().describe('from which trials on its code, data or variables were other ones'),
   ...all(z.string(), 'metric', 'searcher', 'output'),
   mode: z.enum(['min', 'max']),

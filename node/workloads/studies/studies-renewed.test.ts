@@ -1,9 +1,8 @@
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { studyMarkdown } from './tables.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { FakeNode } from './_fake-node.ts'
@@ -24,7 +23,7 @@ function programsOf(node: FakeNode): string[] {
   return programs
 }
 
-test('a study that failed because of its program continues with the corrected one, and repeats the failed trials', async (t) => {
+test('a study that failed because of its program starts anew with the corrected one', async (t) => {
   let isBroken = true
   const program = (params: Record<string, number>, step: number): number => {
     if (isBroken) throw new Error('NameError: los')
@@ -43,7 +42,7 @@ test('a study that failed because of its program continues with the corrected on
   await studies.begin(submission({ trials: 4 }))
   const view = await until(studies, isOver)
   t.like(view, { state: 'completed', wanted: 4 })
-  t.regex(view.note, /^from trial \d on with the changed program directory; failed trials are retried$/)
+  t.regex(view.note, /^started anew, because its program directory changed; .* moved to .*earlier-1$/)
   t.true(view.trials.every(({ value }) => value !== undefined))
   t.deepEqual(
     view.trials.map(({ params }) => params).slice(0, failed.trials.length),
@@ -52,7 +51,7 @@ test('a study that failed because of its program continues with the corrected on
   t.deepEqual([...new Set(programs.slice(0, before)), ...new Set(programs.slice(before))], ['print(1)\n', 'print(2)\n'])
 })
 
-test('new trials of a running study use changed files if it is submitted again, but not if it is only resumed', async (t) => {
+test('a running study starts anew with changed code, and keeps the results of its earlier trials', async (t) => {
   let isHeld = true
   const program = (params: Record<string, number>, step: number) => (isHeld ? undefined : learning(params, step))
   const { dir, node, make, submission } = setUp(t, { steps: 1e9, program })
@@ -61,32 +60,38 @@ test('new trials of a running study use changed files if it is submitted again, 
   await studies.begin(submission())
   await until(studies, () => node.running.length === 3)
   t.is((await studies.begin(submission())).note, '')
+  mkdirSync(join(dir, 'out/trials/000'), { recursive: true })
+  writeFileSync(join(dir, 'out/trials/000/model'), 'old')
   writeFileSync(join(dir, 'trial.py'), 'print(2)\n')
-  const asked = submission()
-  const requirements = join(dir, 'data', 'needs.txt')
-  writeFileSync(requirements, 'six')
-  const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements }
-  let listing = 'first'
-  Object.assign(node, { data: { pinFiles: async () => listing, copyFiles: async () => undefined } })
-  const renewed = await studies.begin({ ...asked, job })
-  t.regex(renewed.note, /^from trial \d+ on with the changed program directory, data, requirements$/)
-  listing = 'second'
-  writeFileSync(requirements, 'idna')
+  const oldJobs = node.jobs().map(({ job }) => job)
+  await studies.begin(submission())
   isHeld = false
-  const { trials } = await until(studies, isOver)
-  t.is(trials.length, 12)
-  t.is(node.submitted.length, 12, 'none twice')
-  t.deepEqual([programs[0], programs.at(-1)], ['print(1)\n', 'print(2)\n'])
-  t.like(node.submitted.at(-1), { data: [{ listing: 'first' }], requirementsText: 'six' })
-  writeFileSync(join(dir, 'trial.py'), 'print(3)\n')
-  t.is((await studies.resume('digits')).note, renewed.note)
-  writeFileSync(join(dir, 'trial.py'), 'print(2)\n')
-  const again = await studies.begin({ ...submission({ trials: 3 }), job })
-  t.is(again.wanted, 12, 'trials that exist stay')
-  t.regex(again.note, /with the changed data, requirements$/)
-  t.deepEqual(again.changes, [renewed.note, again.note])
-  t.true(studyMarkdown(again).includes(renewed.note))
+  const { trials, state } = await until(studies, isOver)
+  t.deepEqual([state, trials.length], ['completed', 12])
+  t.false(trials.some(({ job = '' }) => oldJobs.includes(job)))
+  t.deepEqual(programs.slice(-12), Array(12).fill('print(2)\n'))
+  t.is(readFileSync(join(dir, 'out/earlier-1/trials/000/model'), 'utf8'), 'old')
+  t.regex(readFileSync(join(dir, 'out/earlier-1/trials.csv'), 'utf8'), /stopped/)
 })
+
+const REPEATS: Record<string, { job?: object; env?: Record<string, string>; edited?: string; submitted: number }> = {
+  'nothing else changed': { submitted: 3 },
+  'its study file was edited': { edited: 'study.yaml', submitted: 3 },
+  'its code was edited': { edited: 'trial.py', submitted: 5 },
+  'its variables changed': { env: { LR: '0.5' }, submitted: 5 },
+  'it has a named volume': { job: { volume: ['models:/models'] }, submitted: 5 }
+}
+for (const [how, { job, env, edited, submitted }] of Object.entries(REPEATS))
+  test(`a finished study of two trials that is extended to three has run ${submitted} if ${how}`, async (t) => {
+    const { dir, node, make, submission } = setUp(t)
+    const studies = make()
+    const asked = { ...submission({ trials: 2 }), file: 'study.yaml', job: { ...submission().job, ...job } }
+    await studies.begin(asked)
+    await until(studies, isOver)
+    if (edited !== undefined) writeFileSync(join(dir, edited), '# edited')
+    await studies.begin({ ...asked, plan: { ...asked.plan, trials: 3 }, env: env ?? asked.env })
+    t.deepEqual([(await until(studies, isOver)).trials.length, node.submitted.length], [3, submitted])
+  })
 
 test('after a dataset has changed, the running trials finish, and then the study fails', async (t) => {
   const end = Promise.withResolvers<void>()
@@ -102,14 +107,6 @@ test('after a dataset has changed, the running trials finish, and then the study
   // Trials are submitted in parallel, so any of them can be the one that got a job.
   const completed = trials.filter(({ phase }) => phase === 'completed')
   t.deepEqual([state, completed.length, node.stopped], ['failed', 1, []])
-})
-
-test('a study says when its new trials get other variables', async (t) => {
-  const { make, submission } = setUp(t)
-  const studies = make()
-  await studies.begin(submission())
-  await until(studies, isOver)
-  t.regex((await studies.begin({ ...submission(), env: { LR: '0.5' } })).note, /with the changed variables$/)
 })
 
 test('a grid has at most as many trials as points', async (t) => {

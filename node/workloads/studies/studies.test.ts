@@ -265,11 +265,10 @@ test('a stopped study can continue with more trials, but not with another search
     code: 'ERR_STUDY_DIFFERS',
     message: /with a different mode/
   })
-  await studies.begin({ ...submission({ trials: 15 }), env: { SECRET: 'renewed' } })
+  await studies.begin(submission({ trials: 15 }))
   const view = await until(studies, isOver)
   t.is(view.state, 'completed')
   t.is(view.trials.length, 15)
-  t.is(node.submitted.at(-1)?.env['SECRET'], 'renewed')
   await studies.remove('digits')
   await t.throwsAsync(studies.view('digits'), { code: 'ERR_STUDY_UNKNOWN' })
   t.true(existsSync(join(dir, 'out', 'study.svg')), 'its files stay')

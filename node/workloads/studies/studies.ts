@@ -1,18 +1,27 @@
 /** Manages this node's studies: starts, resumes, lists, stops and removes them. */
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
+import { join, relative } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import { includedOf } from '../../files/archive/include/included.ts'
+import { uploadRoot } from '../../files/archive/upload-root.ts'
+import { parseVolumes } from '../../lease/volumes/spec.ts'
+import { HUB_PINS_FILE } from '../base/workloads.ts'
+import { moveResultsAside } from './results.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
 import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { priceLimitOf } from '../base/reruns/identity.ts'
+import { hasUntrackedInputs, priceLimitOf } from '../base/reruns/identity.ts'
 import { pinJob, pinPrices, withArrivedResults, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
 import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
+
+/** How long a study that starts anew waits for its earlier trials to stop. */
+const STOP_WAIT_MS = 60_000
 
 /** A study as a user submits it. */
 export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
@@ -20,6 +29,8 @@ export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
   dir: string
   /** Paths in it that hold secrets and are not packed. */
   without?: string[]
+  /** The study file, relative to `dir`. Its fields count instead of its text, so that it can ask for more trials. */
+  file?: string | undefined
   /** The program's environment variables, in addition to SWARM_TRIAL. */
   env: Record<string, string>
 }
@@ -56,13 +67,13 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   }
 
   /**
-   * Starts a study, or resumes an existing one with the same name and search settings. Its new trials use the current
-   * program, data and requirements.
-   * @throws WorkloadError DIFFERS; ArchiveError
+   * Starts a study, or resumes an existing one with the same name and search settings. It starts anew if
+   * anything that its trials read may have changed.
+   * @throws WorkloadError DIFFERS, RUNNING; ArchiveError
    */
   async begin(submission: StudySubmission): Promise<StudyView> {
     return await this.runSubmission(submission.name, async () => {
-      const { dir, without = [], env, ...fields } = submission
+      const { dir, without = [], file, env, ...fields } = submission
       const { node } = this.#options
       const jobWithPins = this.withPins(fields.name, await withRequirementsText(fields.job))
       const requested = { ...fields, job: withOrigin(node, jobWithPins, dir) }
@@ -93,18 +104,16 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         rules = restrictedBy
         const pinned = await pinPrices(node, snapshot, audience, existing?.job)
         const program = { archive, env }
-        if (existing === undefined) {
-          await makeResultFolder(output)
-          const setup = { ...requested, job: pinned, openedAt: Date.now() }
-          await folder.save(setup, program)
-          this.#start(await this.#createRun(setup))
-        } else {
-          const { digestOfContent } = await import('../../files/archive/content-digest.ts')
-          const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
-          const changed = describeChanges(await withArrivedResults(node, existing.job), pinned, hasOtherFiles)
-          if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
-          await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program, changed)
-        }
+        const setup = { ...requested, job: pinned }
+        if (existing === undefined) return await this.#startAnew(setup, program)
+        const studyFile = file === undefined ? [] : [relative(uploadRoot(dir, job), join(dir, file))]
+        const cause = await this.#whyOutdated(existing, pinned, program, studyFile)
+        if (cause === undefined) return await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program)
+        await this.#stopTrials(name)
+        const [moved = `earlier results are in ${existing.output}`] = await moveResultsAside(output)
+        for (const entry of ['journal', HUB_PINS_FILE]) await rm(join(folder.dir, entry), { force: true })
+        node.costs.remove(folder.workload)
+        await this.#startAnew({ ...setup, renewed: `started anew, because ${cause}; ${moved}` }, program)
       })
       return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
@@ -121,38 +130,70 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     })
   }
 
+  /** Why new trials would not be comparable with the earlier ones. Undefined if they are. */
+  async #whyOutdated(
+    existing: StudySetup,
+    job: ProgramJob,
+    { archive, env }: PackedProgram,
+    excludedPaths: readonly string[]
+  ): Promise<string | undefined> {
+    const folder = this.folder(existing.name)
+    const { digestOfContent } = await import('../../files/archive/content-digest.ts')
+    const excluded = new Set(excludedPaths)
+    const hasOtherFiles = (await digestOfContent(folder.archive, excluded)) !== (await digestOfContent(archive, excluded))
+    const changed = describeChanges(await withArrivedResults(this.#options.node, existing.job), job, hasOtherFiles)
+    if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
+    if (changed.length > 0) return `its ${changed.join(', ')} changed`
+    if ((await this.view(existing.name)).state !== 'completed') return undefined
+    return hasUntrackedInputs(job) ? 'it reads a named volume or the internet' : undefined
+  }
+
+  /** Ends a study, and waits until its trials' files and its tables are written. @throws WorkloadError RUNNING */
+  async #stopTrials(name: string): Promise<void> {
+    if (this.get(name)?.view.state !== 'running') {
+      await this.get(name)?.left
+      this.drop(name)
+      // An interrupted study may still have jobs.
+      await this.reopen(await this.read(name))
+    }
+    const run = this.get(name)
+    if (run === undefined) return
+    run.stop()
+    await Promise.race([run.left, delay(STOP_WAIT_MS, undefined, { ref: false })])
+    if (!(await run.isOver()) || run.view.state === 'running')
+      throw this.error(
+        'RUNNING',
+        `the study ${name} has to start anew, but its earlier trials have not ended: run this command again after \`swarm tune watch ${name}\``
+      )
+    this.drop(name)
+  }
+
+  async #startAnew(fields: Omit<StudySetup, 'openedAt'>, program: PackedProgram): Promise<void> {
+    await makeResultFolder(fields.output)
+    const setup = { ...fields, openedAt: Date.now() }
+    await this.folder(setup.name).save(setup, program)
+    this.#start(await this.#createRun(setup))
+  }
+
   /**
-   * Resumes a study with a new setup. Running trials keep their program, but one that loses its provider restarts with
-   * the new one.
-   * @param program replaces the previous program
-   * @param changed human-readable names of what changed for new trials
+   * Resumes a study with a new setup.
+   * @param program replaces the previous program, which has the same content
    */
-  async #continue(setup: StudySetup, program?: PackedProgram, changed: readonly string[] = []): Promise<void> {
+  async #continue(setup: StudySetup, program?: PackedProgram): Promise<void> {
     const { name } = setup
     const folder = this.folder(name)
     const currentRun = this.get(name)
     const isRunning = currentRun?.view.state === 'running'
-    const isChanged = changed.length > 0
-    if (
-      isRunning &&
-      currentRun?.end === undefined &&
-      !isChanged &&
-      settingsKey(currentRun?.setup) === settingsKey(setup)
-    )
+    if (isRunning && currentRun?.end === undefined && settingsKey(currentRun?.setup) === settingsKey(setup))
       return await folder.save(setup, program)
     // Its jobs keep running, and the next run reattaches to them.
     await currentRun?.leave()
     this.drop(name)
     const previousRun = await this.#createRun(await this.read(name))
-    const retry = shouldRetry(previousRun, isChanged)
-    const retryNote = retry ? '; failed trials are retried' : ''
-    // A note for the user on what changed, and from which trial on.
-    const renewed = `from trial ${previousRun.view.trials.length} on with the changed ${changed.join(', ')}${retryNote}`
+    // Trials without a result are retried if their failures ended the study.
+    const retry = previousRun.end === 'failed'
     try {
-      await folder.save(
-        { ...setup, ...(isChanged && { renewed, changes: [...(setup.changes ?? []), renewed] }) },
-        program
-      )
+      await folder.save(setup, program)
     } catch (error) {
       if (isRunning) this.#start(previousRun, { byItself: true })
       throw error
@@ -213,24 +254,17 @@ function findChangedField(
   return JSON.stringify(existing.job.command) === JSON.stringify(requested.job.command) ? undefined : 'command'
 }
 
-/**
- * Whether to retry trials without a result: if their failures ended the study, or if no trial has a value yet and the
- * program has changed.
- */
-function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boolean): boolean {
-  return end === 'failed' || (isChanged && best === undefined && trials.some(({ phase }) => phase === 'failed'))
-}
-
 /** Names what differs between new trials and earlier ones. */
 function describeChanges(previousJob: ProgramJob, nextJob: ProgramJob, hasOtherFiles: boolean): string[] {
   // Where the study recorded no content of a dataset or of the requirements file, only the paths can be compared.
-  const partsOf = ({ data = [], requirements, requirementsText, image, apt, setup }: ProgramJob) => ({
+  const partsOf = ({ data = [], requirements, requirementsText, packages, image, apt, setup, volume }: ProgramJob) => ({
     data: data.map(({ listing, copy: _, pinDir: __, ...dataset }, at) =>
       previousJob.data?.[at]?.listing === undefined ? dataset : [dataset.name, listing]
     ),
     requirements: previousJob.requirementsText === undefined ? requirements : requirementsText,
     image,
-    packages: apt,
+    packages: [apt, packages?.text ?? ''],
+    volumes: parseVolumes(volume),
     'setup script': setup
   })
   const previousParts: Record<string, unknown> = partsOf(previousJob)

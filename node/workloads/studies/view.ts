@@ -21,12 +21,9 @@ export interface StudySetup {
   /** A trial that reports nothing for this long has failed. */
   reportTimeoutMs: number
   openedAt: number
-  /**
-   * A human-readable note on what changed last, and from which trial on. Absent if all trials had the same program and
-   * files.
-   */
+  /** A note for the user on why the study started anew, and where its earlier results are. */
   renewed?: string
-  /** All `renewed` notes so far. */
+  /** From which trials on the program was another one. Only a study that an earlier release stored has any. */
   changes?: string[]
 }
 

@@ -1,5 +1,5 @@
 /** Reads study files and the flags of `swarm tune` into a request for the node. */
-import { dirname, resolve } from 'node:path'
+import { dirname, relative, resolve } from 'node:path'
 import type * as z from 'zod'
 import type { Space } from '../../../../protocol/tune/space.ts'
 import type { StudyPlan } from '../../../../protocol/tune/study.ts'
@@ -83,11 +83,13 @@ export function studyBody(
   const submission = readSubmission({ ...jobFlags, name: value.name }, parts.command, callerEnv, false, origin)
   const { env, source } = submission
   const job = withoutSingleJobFields(submission)
+  const upload = 'dir' in source ? source : { dir: folder }
   return {
     name: value.name,
     plan: { ...planOf(value, flags), space: spaceOf(value, numberSourceText) },
     job: { ...job, needs: { ...job.needs, nodes: 1, minNodes: 1 } },
-    ...('dir' in source ? source : { dir: folder }),
+    ...upload,
+    file: relative(upload.dir, resolve(file)),
     env,
     output: outputFolder(output, value.name, new Date()),
     reportTimeoutMs: time(at(['reportTimeout']), value.reportTimeout, ['1s', '7d'])
