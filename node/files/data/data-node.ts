@@ -49,6 +49,8 @@ export interface DataNode {
   leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** Resolves a model address to its current commit. Rejects with `ModelError`. */
   pin(address: string, requestContext: ModelRequestContext): Promise<string>
+  /** The commit that a branch or tag names now. Undefined if the hub does not say. */
+  commitOf(repository: string, revision: string): Promise<string | undefined>
   /** A model's config and file sizes. Undefined if the hub does not provide them. */
   describe(address: string, hub?: string): Promise<KnownModel | undefined>
   /** Sets the token with which this node's jobs read models from a hub. @throws ModelError */
@@ -108,6 +110,7 @@ export function createDataNode(
     resultPins,
     leftOut: async (sets) => await exclusionNotes(library, sets),
     pin: async (address, requestContext) => (await models.list(address, requestContext)).address,
+    commitOf: async (repository, revision) => await models.commitOf(repository, revision),
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
     forgetBucketLogins: () => buckets.logins.clear(),

@@ -6,7 +6,7 @@ import { loginRelayIn } from '../../core/login-relay-url.ts'
 import type { BlobSource } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { StoredTokens } from '../web/stored-tokens.ts'
-import { parseHubAddress, parsePinned } from './address.ts'
+import { isRepository, isRevision, parseHubAddress, parsePinned } from './address.ts'
 import { ModelError, ModelErrorCode } from './errors.ts'
 import { filesOf } from './file-list.ts'
 import { HubClient, Repository } from './hub-client.ts'
@@ -88,6 +88,17 @@ export class Models {
       const { silentMs = DESCRIBE_TIMEOUT_MS } = hubOptions(this.#env)
       const signal = AbortSignal.timeout(Math.min(MAX_DESCRIBE_TIMEOUT_MS, Math.max(DESCRIBE_TIMEOUT_MS, silentMs)))
       return await readKnownModel(new Repository(this.#client(this.hubOf(hub)), address.repository, signal), address)
+    } catch {
+      return undefined
+    }
+  }
+
+  /** The commit that a branch or tag names now. Undefined if the hub does not say. */
+  async commitOf(name: string, revision: string): Promise<string | undefined> {
+    if (!isRepository(name) || !isRevision(revision)) return undefined
+    try {
+      const repository = this.ownRepository(name, this.hubOf(), AbortSignal.timeout(DESCRIBE_TIMEOUT_MS))
+      return (await filesOf(repository, revision)).commit
     } catch {
       return undefined
     }

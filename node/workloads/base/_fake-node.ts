@@ -56,6 +56,7 @@ export class FakeNode implements ReplicaNode {
     pinFiles: async () => 'c0'.repeat(32),
     copyFiles: async () => undefined,
     resultPins: { reserve: async () => '', reserved: async () => [], once: async () => ({}) },
+    commitOf: async (): Promise<string> => 'c0'.repeat(20),
     describe: async () => undefined
   }
   /** What each provider asks for a GPU hour, in millionths of a credit. */

@@ -19,6 +19,7 @@ import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
 import { hasUntrackedInputs, identityOf, priceLimitOf } from '../base/reruns/identity.ts'
+import { hasMovedModels, type HubNode } from '../base/reruns/models.ts'
 import { addDigests, hasOtherArguments, hasDifferentInputs } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -76,7 +77,7 @@ export interface MapSubmission extends MapPlan {
 }
 
 export interface MapsOptions {
-  node: MapNode & PinningNode & RulesNode
+  node: MapNode & PinningNode & RulesNode & HubNode
   dataDir: string
   maxArchiveBytes: () => number
 }
@@ -187,7 +188,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           return comparedCode && identityOf({ job, env, code: comparedCode }, sharedByPieces(plan))
         }
         const isFinished = previous?.end?.state === MapState.completed && previous.end.failed === 0
-        const isOutdated = isFinished && hasUntrackedInputs(job)
+        const isOutdated = isFinished && (hasUntrackedInputs(job) || (await hasMovedModels(node, folder.dir)))
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&

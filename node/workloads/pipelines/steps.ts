@@ -2,6 +2,7 @@
  * Manages this node's pipelines: starts, resumes, lists, stops and removes them. A pipeline is a named set of steps
  * from one file.
  */
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
@@ -12,6 +13,8 @@ import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
 import { hasUntrackedInputs, priceLimitOf } from '../base/reruns/identity.ts'
+import { hasMovedModels, type HubNode } from '../base/reruns/models.ts'
+import { HUB_PINS_FILE } from '../base/workloads.ts'
 import { checkOrder, resultsReadBy } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsSubmission, type StepsView } from './setup.ts'
@@ -24,7 +27,7 @@ import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin, type R
 import { costField } from '../../jobs/costs/job-cost.ts'
 
 export interface StepsOptions {
-  node: StepRunOptions['node'] & PinningNode & RulesNode
+  node: StepRunOptions['node'] & PinningNode & RulesNode & HubNode
   maps: Maps
   dataDir: string
   maxArchiveBytes: () => number
@@ -83,9 +86,18 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       await current?.leave()
       this.drop(name)
       const previousSetup = current?.setup ?? savedSetup
-      const mergedSteps = await this.#merge(submission, packed, previousSetup)
+      // An unfinished pipeline resumes, or one that begins with a download could never get past a failure.
+      const isFinished = previousSetup?.end?.state === StepsState.completed
+      // The steps share their commits, so any of them may have loaded the model.
+      const hasNewModel = isFinished && (await hasMovedModels(this.#options.node, this.folder(name).dir))
+      const isOutdated = ({ job }: Pick<SavedStep, 'job'>): boolean =>
+        hasNewModel || (isFinished && hasUntrackedInputs(job))
+      const mergedSteps = await this.#merge(submission, packed, isOutdated, previousSetup)
+      if (hasNewModel)
+        for (const step of previousSetup?.steps ?? []) if (step.map !== undefined) await this.#maps(name).remove(step)
       const setup: StepsSetup = { name, output, openedAt: Date.now(), steps: mergedSteps }
       await this.folder(name).save(setup)
+      if (hasNewModel) await rm(join(this.folder(name).dir, HUB_PINS_FILE), { force: true })
       // Stop the work of steps that have changed or were removed.
       const isKept = ({ name: step, key }: SavedStep): boolean =>
         setup.steps.some((one) => one.name === step && one.key === key && one.phase !== StepPhase.waiting)
@@ -93,7 +105,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       await stopWork({ node: this.#options.node, maps: this.#maps(name) }, discardedSteps)
       const warnings = [...(await this.#resultWarnings(setup)), ...(await this.#reuseWarnings(setup, previousSetup))]
       await this.#programs(name).prune(setup.steps)
-      warnings.push(...(await this.#removeResults(setup, discardedSteps)))
+      warnings.push(...(await this.#removeResults(setup, discardedSteps, isOutdated)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
       return {
         ...(await this.view(name)),
@@ -150,16 +162,15 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   async #merge(
     submission: StepsSubmission,
     packed: readonly PackedStep[],
+    isOutdated: (step: PackedStep) => boolean,
     previousSetup?: StepsSetup
   ): Promise<SavedStep[]> {
     const merged = new Map<string, SavedStep>()
-    // An unfinished pipeline resumes, or one that begins with a download could never get past a failure.
-    const isFinished = previousSetup?.end?.state === StepsState.completed
     for (const { step, after } of topologicalSteps(packed)) {
       const previous = previousSetup?.steps.find(({ name }) => name === step.name)
       const isKept =
         previous?.key === step.key &&
-        !(isFinished && hasUntrackedInputs(step.job)) &&
+        !isOutdated(step) &&
         !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
         !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
@@ -232,7 +243,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
    * prevents new results.
    * @returns warnings
    */
-  async #removeResults(setup: StepsSetup, discardedSteps: readonly SavedStep[]): Promise<string[]> {
+  async #removeResults(setup: StepsSetup, discardedSteps: readonly SavedStep[], isOutdated: (step: SavedStep) => boolean): Promise<string[]> {
     const folders = this.#folders(setup)
     const warnings: string[] = []
     for (const step of discardedSteps) {
@@ -240,7 +251,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const isRemoved = !setup.steps.some(({ name, map }) => name === step.name && (map !== undefined) === isMap)
       try {
         if (isRemoved && isMap) await this.#maps(setup.name).remove(step)
-        if (isRemoved) warnings.push(...(await folders.retire(step)))
+        // What outdated results were computed from may be gone, so they are kept.
+        if (isRemoved || (!isMap && isOutdated(step))) warnings.push(...(await folders.retire(step)))
         // The results of a job that was only just stopped may still arrive. They are removed when the step starts.
         else if (!isMap && step.phase !== StepPhase.running) warnings.push(...(await folders.clear(step)))
       } catch (error) {

@@ -281,3 +281,16 @@ for (const [what, fields] of Object.entries({
     t.is(await run({}), 'new\nnew\n')
     t.is(read(output, 'earlier-1', 'results.txt'), 'old\nnew\n')
   })
+
+test('a finished map runs again once a model that it loaded has a new commit', async (t) => {
+  const { begin, ended, write, output } = setUp(t)
+  const run = async (commit?: string): Promise<string> => {
+    if (commit !== undefined) write({ '../data/maps/test/hub-pins.json': JSON.stringify({ 'a/b@main': commit }) })
+    await begin(['a'], ['sh', '-c', 'date +%N'])
+    await ended()
+    return read(output, 'results.txt')
+  }
+  const first = await run()
+  t.is(await run('c0'.repeat(20)), first)
+  t.not(await run('old'), first)
+})
