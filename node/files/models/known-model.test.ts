@@ -31,6 +31,8 @@ test.serial(
       t.is(model!.texts.get('1_Pooling/config.json'), FILES['1_Pooling/config.json'].toString())
       t.is(sizeOfModel(model!), 5000 + 3000 + 23 + 34, telling)
     }
+    t.is(await models.commitOf('a/b', 'main'), 'c0'.repeat(20))
+    t.is(await models.commitOf('a/unknown', 'main'), undefined)
     t.true((await models.describe('hf:a/b'))?.paths.includes('pytorch_model.bin'))
     t.false(hub.asked.some((path) => path.includes('/store/') && path.includes('safetensors')))
   }
