@@ -391,6 +391,7 @@ export function createNodeDouble(): NodeDouble {
       ofJob: async () => []
     },
     data: {
+      commitOf: async () => undefined,
       list: async () => ({ sets: node.state.sets, cache: { usedBytes: 0, maxBytes: 1 } }),
       async add(name, path) {
         node.calls.push(['addData', name, path])

@@ -84,7 +84,7 @@ export function createDataNode(
   library: DataLibrary,
   clock: Clock,
   cache: BlobCache,
-  models: Pick<Models, 'list' | 'describe' | 'useToken' | 'tokens'>,
+  models: Pick<Models, 'commitOf' | 'list' | 'describe' | 'useToken' | 'tokens'>,
   images: ImageLogins,
   buckets: Buckets,
   { pinnedSets, datasetCopies, resultPins, isOverwritten }: PinningParts

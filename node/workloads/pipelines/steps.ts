@@ -243,7 +243,11 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
    * prevents new results.
    * @returns warnings
    */
-  async #removeResults(setup: StepsSetup, discardedSteps: readonly SavedStep[], isOutdated: (step: SavedStep) => boolean): Promise<string[]> {
+  async #removeResults(
+    setup: StepsSetup,
+    discardedSteps: readonly SavedStep[],
+    isOutdated: (step: SavedStep) => boolean
+  ): Promise<string[]> {
     const folders = this.#folders(setup)
     const warnings: string[] = []
     for (const step of discardedSteps) {

@@ -109,7 +109,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         if (existing === undefined) return await this.#startAnew(setup, program)
         const studyFile = file === undefined ? [] : [relative(uploadRoot(dir, job), join(dir, file))]
         const cause = await this.#whyOutdated(existing, pinned, program, studyFile)
-        if (cause === undefined) return await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program)
+        if (cause === undefined)
+          return await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program)
         await this.#stopTrials(name)
         const [moved = `earlier results are in ${existing.output}`] = await moveResultsAside(output)
         for (const entry of ['journal', HUB_PINS_FILE]) await rm(join(folder.dir, entry), { force: true })
@@ -141,7 +142,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     const folder = this.folder(existing.name)
     const { digestOfContent } = await import('../../files/archive/content-digest.ts')
     const excluded = new Set(excludedPaths)
-    const hasOtherFiles = (await digestOfContent(folder.archive, excluded)) !== (await digestOfContent(archive, excluded))
+    const hasOtherFiles =
+      (await digestOfContent(folder.archive, excluded)) !== (await digestOfContent(archive, excluded))
     const changed = describeChanges(await withArrivedResults(this.#options.node, existing.job), job, hasOtherFiles)
     if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
     if (changed.length > 0) return `its ${changed.join(', ')} changed`
