@@ -18,7 +18,7 @@ from _swarm_saving.restore import restore
 from _swarm_slurm import sync
 from unittest.mock import Mock
 entry, stamp = json.loads(input())
-restore({"restored": entry}, {}, os.path.abspath)
+restore({"restored": entry}, {}, os.path.abspath, ())
 sync.receive_changes(Mock(recv=[None, ("synced", None, stamp)].pop), ".", {})
 assert sync.stamp("synced") == stamp`
 

@@ -238,7 +238,7 @@ test('a request that the state of a job forbids is wrong usage and not a fault o
 
 test('a job that could share a busy machine is told to state its memory', (t) => {
   const funnel = { seen: 1, matched: 1, asked: 1, answered: 1, bids: 0, refusals: [], couldShare: true }
-  t.regex(funnelAdvice(funnel, 1), /set --memory/)
+  t.regex(funnelAdvice(funnel, 1), /give all these jobs --memory/)
   t.regex(funnelAdvice({ ...funnel, backfillMs: 600_000 }, 1), /--max-time 9m would start now/)
   t.regex(funnelAdvice(funnel, 2), /only 1 would fit even when idle/)
 })
