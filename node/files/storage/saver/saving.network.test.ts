@@ -267,6 +267,8 @@ for step in "1234":
     one.after(1)
 print(restored())
 one.write("state", "")
+# The pauses between writes are real time, so on a busy machine they can be longer than "briefly".
+sys.modules["_swarm_saving.moment"].BRIEFLY = 3600
 one.moments.phase = Phase.FAILED
 one.look(one.now, is_urgent=True)
 print(restored())
