@@ -129,7 +129,7 @@ async function recordingNode(t: ExecutionContext) {
 /**
  * Leaves out what differs by design: Python queues by default, an agent's budget limits the price and restarts, and the
  * HTTP API knows only the node's home. `swarm run` fills in the default of `inPlace`, and the node does for the others.
- * Only a command has a stdin.
+ * Only a command has a stdin, and a stdout to keep apart from stderr.
  */
 function comparable({ recipe: _, output, source, needs, localPaths, ...job }: JobSubmission, via: string): unknown {
   const same = {
@@ -139,6 +139,7 @@ function comparable({ recipe: _, output, source, needs, localPaths, ...job }: Jo
     needs,
     inPlace: job.inPlace ?? true,
     stdin: undefined,
+    marksStderr: undefined,
     localPaths: { project: localPaths?.project },
     ...(via === 'python' && { waitMs: 0 }),
     ...(via === 'mcp' && { maxRestarts: undefined, needs: { ...needs, maxPriceMicroPerGpuHour: 0 } })
