@@ -2,8 +2,9 @@
  * The record of a lease whose program may have written files. If the node dies, its next start finds the record in the
  * lease's folder, and packs those files instead of deleting them. The next release may read it.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readJsonSync } from '../../core/text/json.ts'
 import type { LevelName } from '../../machine/privileged/isolation.ts'
 import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
 import type { Limits } from '../../machine/privileged/verbs.ts'
@@ -30,11 +31,7 @@ export function writePackingRecord(folder: string, record: PackingRecord): void 
 
 /** Undefined if there is none, or if a power cut has left it empty. */
 export function readPackingRecord(folder: string): PackingRecord | undefined {
-  try {
-    return JSON.parse(readFileSync(join(folder, FILE), 'utf8')) as PackingRecord
-  } catch {
-    return undefined
-  }
+  return readJsonSync<PackingRecord>(join(folder, FILE))
 }
 
 /** Call it before the sandbox's files are removed, or a later start would take their absence for an empty result. */

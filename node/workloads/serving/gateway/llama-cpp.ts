@@ -1,5 +1,6 @@
 /** Covers the requests that llama.cpp answers with status 200 although it has not done what they ask. */
 import * as z from 'zod'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import type { Refusal } from '../../base/api-errors.ts'
 import type { Backend } from './backend.ts'
 import { withMember } from './json-member.ts'
@@ -120,11 +121,7 @@ export class TruncationMarker {
   }
 }
 
+/** Empty for anything but an object. The engine reports an invalid request, and the client an invalid response. */
 function membersOf(json: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(json)) as Record<string, unknown>
-  } catch {
-    // The engine reports an invalid request, and the client an invalid response.
-    return {}
-  }
+  return tryParseJsonObject(json) ?? {}
 }
