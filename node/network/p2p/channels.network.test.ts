@@ -13,6 +13,8 @@ import {
   until,
   makeStranger
 } from './_net.ts'
+import { CHANNEL_PROTOCOLS } from './channels.ts'
+import { createOpenStream } from './dial.ts'
 import { createIdentity } from './identity.ts'
 
 test.serial('direct envelopes arrive in order in both directions, even if one node does not listen', async (t) => {
@@ -214,4 +216,21 @@ test.serial('both ends know the round trip of a connection soon after it has ope
   const roundTrips = () => nodes.map(({ p2p }) => p2p.peers()[0]?.rttMs ?? -1)
   await until(() => roundTrips().every((ms) => ms >= 0), 'round trips are known')
   t.true(roundTrips().every((ms) => ms < 30_000))
+})
+
+test.serial('a stream opens although its first connection is dropped meanwhile', async (t) => {
+  const listener = await makeNode()
+  await listener.p2p.start()
+  const { node, stop } = await makeStranger()
+  t.teardown(() => Promise.all([stop(), listener.p2p.stop()]))
+  const first = await node.dial(listener.p2p.addrs().map((address) => multiaddr(address)))
+  const { newStream } = first
+  first.newStream = (protocol, options) => {
+    const opening = newStream(protocol, options)
+    if (String(protocol) === CHANNEL_PROTOCOLS.market) first.abort(new Error('a duplicate'))
+    return opening
+  }
+  const open = createOpenStream(node, { ready: async () => {} }, () => [])
+  t.like(await open(listener.p2p.self, CHANNEL_PROTOCOLS.market), { status: 'open' })
+  t.not(first.status, 'open')
 })

@@ -18,6 +18,8 @@ const LOOKUP_MS = 4000
 const SEARCH_MS = 60_000
 /** Limits background searches, so that most of libp2p's dial slots stay free for foreground dials. */
 const MAX_SEARCHES = 8
+/** A connection can close while the peer is up, as when libp2p drops one of two. Nothing was sent, so a retry is safe. */
+const CLOSED_WHILE_OPENING = new Set(['UnexpectedEOFError', 'StreamStateError', 'ConnectionClosedError'])
 
 /** Opens a stream to a peer. Throws `UnreachableError`. */
 export type OpenStream = (to: PeerId, protocol: string, signal?: AbortSignal) => Promise<Stream>
@@ -90,7 +92,10 @@ export function createOpenStream(
       negotiateFully: false
     }
     try {
-      return await node.dialProtocol(peer, protocol, options)
+      return await node.dialProtocol(peer, protocol, options).catch(async (error: Error) => {
+        if (!CLOSED_WHILE_OPENING.has(error.name)) throw error
+        return await node.dialProtocol(peer, protocol, options)
+      })
     } catch (cause) {
       // A caller that gives up early, such as a lookup, does not need this particular peer.
       if (options.signal.aborted && performance.now() - startedMs > DIAL_TIMEOUT_MS / 2) search(peer)
