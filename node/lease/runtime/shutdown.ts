@@ -3,9 +3,7 @@
  * sandbox, which needs no privileges and works the same in every kind of sandbox.
  */
 import {
-  allPids,
-  commandLine,
-  identifyProcesses,
+  hasYoungerProcess,
   namespacePids,
   parentOf,
   type ProcessId,
@@ -96,12 +94,6 @@ export async function awaitBackground(
   const hasFailed = code !== 0 && code !== EXIT_HANDLED
   const isUnfinished = code === EXIT_UNFINISHED || (hasFailed && sessionOf(program.pid).length > 0)
   return { isUnfinished, hasHandledStop: code === EXIT_HANDLED }
-}
-
-/** Kernel threads have no command line. */
-function hasYoungerProcess({ startTime }: ProcessId): boolean {
-  const younger = identifyProcesses(allPids()).filter((each) => Number(each.startTime) >= Number(startTime))
-  return younger.some(({ pid }) => commandLine(pid).length > 0)
 }
 
 async function tryToStart(

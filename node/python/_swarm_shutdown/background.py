@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 class Background:
     def __init__(self, session: Collection[int], mark: str) -> None:
         """Takes the pids in the program's session, and a variable that also processes which left it have inherited."""
-        self._mark = mark
+        self._mark = mark.encode()
         self._processes = [each for each in all_processes() if each.pid in session]
         self._examined: set[Process] = set()
         # The CPU ticks and the bytes of each tree at the end of the last window, by its first process.
@@ -73,13 +73,21 @@ class Background:
         end = time.monotonic() + WINDOW_S
         while self._processes and time.monotonic() < end and not stop.wait(POLL_S):
             self._refresh()
+            # The last process may have left a child that cannot be recognized before its `exec` is complete.
+            if not self._processes and not stop.wait(POLL_S):
+                self._refresh()
         return bool(self._processes) and not stop.is_set()
 
     def _refresh(self) -> None:
         known = set(self._processes)
         running = all_processes()
-        known.update(each for each in running if each not in self._examined and each.has_variable(self._mark))
-        self._examined = set(running)
+        for each in set(running) - self._examined:
+            variables = each.variables()
+            if self._mark in variables:
+                known.add(each)
+            if variables:
+                self._examined.add(each)
+        self._examined.intersection_update(running)
         self._processes = with_descendants([each for each in running if each in known], running)
         self._monitoring.update(tree[0] for tree in self._trees() if any(each.name in MONITORS for each in tree))
 

@@ -13,6 +13,7 @@ from typing import NamedTuple
 SHELLS = {"sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"}
 STDIN, STDOUT, STDERR = 0, 1, 2
 MAX_READ_BYTES = 1 << 20
+MAX_LISTINGS = 10
 TCP_ESTABLISHED = b"01"
 TCP_LISTEN = b"0A"
 UNIX_ACCEPTS = b"00010000"
@@ -61,8 +62,9 @@ class Process:
         """What it has read and written, with its children that have exited."""
         return sum(map(int, re.findall(rb"[rw]char: (\d+)", _read(self.pid, "io"))))
 
-    def has_variable(self, assignment: str) -> bool:
-        return assignment.encode() in _read(self.pid, "environ").split(b"\0")
+    def variables(self) -> list[bytes]:
+        """Its assignments. There are none for a moment during `exec`."""
+        return _read(self.pid, "environ").split(b"\0")[:-1]
 
     def script_has_kill(self) -> bool:
         """A shell has its script in its command line, or keeps that file open."""
@@ -104,8 +106,15 @@ def read_process(pid: int) -> Process | None:
 
 
 def all_processes() -> list[Process]:
-    found = (read_process(int(name)) for name in os.listdir("/proc") if name.isdigit())
-    return [process for process in found if process is not None]
+    """A process that has exited since the listing may have started another one first, so then /proc is listed again."""
+    found: dict[int, Process | None] = {}
+    for _ in range(MAX_LISTINGS):
+        pids = {int(name) for name in os.listdir("/proc") if name.isdigit()}
+        new = {pid: read_process(pid) for pid in sorted(pids - found.keys())}
+        found.update(new)
+        if None not in new.values():
+            break
+    return [process for process in found.values() if process is not None]
 
 
 class Sockets(NamedTuple):

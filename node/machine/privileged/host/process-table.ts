@@ -21,6 +21,8 @@ interface Stat {
 
 /** The kernel's PF_EXITING (include/linux/sched.h). The kernel sets it first when a process exits. */
 const EXITING = 0x4
+/** PF_KTHREAD. */
+const KERNEL_THREAD = 0x200000
 
 /** Reads /proc/PID/stat. Undefined if there is no such process, or only its zombie. */
 function statOf(pid: number): Stat | undefined {
@@ -56,6 +58,17 @@ export function isAlive(id: ProcessId): boolean {
 export function isEnding(id: ProcessId): boolean {
   const stat = statOf(id.pid)
   return stat?.startTime !== id.startTime || (stat.flags & EXITING) !== 0
+}
+
+/** Whether a process of this host has started after this one, which has exited. */
+export function hasYoungerProcess({ startTime }: ProcessId): boolean {
+  const isYounger = (pid: number): boolean => {
+    const stat = statOf(pid)
+    return stat !== undefined && Number(stat.startTime) >= Number(startTime) && (stat.flags & KERNEL_THREAD) === 0
+  }
+  const pids = new Set(allPids())
+  // A listed process may have started another one, and exited before it was read.
+  return [...pids].some(isYounger) || allPids().some((pid) => !pids.has(pid))
 }
 
 /** Whether this process is stopped by SIGSTOP or a debugger. */
