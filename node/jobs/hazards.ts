@@ -1,34 +1,60 @@
-/** What the members saw a program do that can make its result wrong, although it exits with 0. */
+/**
+ * The one list of findings about a program that exited with 0: what is missing from its result, and what is wrong with
+ * it. The node decides here which of them fail the job. Workloads and interfaces only read that.
+ */
 import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/messages/end.ts'
 import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
+import { shellWord } from '../core/text/shell-word.ts'
+import { unsharedText } from '../core/text/unshared.ts'
 import type { JobRecord } from '../files/transfer/job-files.ts'
-import type { JobView } from './job.ts'
+import type { JobResult, JobView } from './job.ts'
+
+export type Hazard = NonNullable<JobView['hazards']>[number]
+export type HazardKind = NonNullable<Hazard['kind']>
+type Acceptance = Pick<JobRecord, 'acceptsLoss' | 'strict'>
+
+/** How a user accepts each kind, on the command line and as a field. */
+export const ACCEPTED_BY = {
+  missing: { flag: '--accept-loss', field: 'acceptLoss: true' },
+  wrong: { flag: '--no-strict', field: 'strict: false' }
+} satisfies Record<HazardKind, object>
 
 /** Providers choose the names. */
 const printable = (path: string): string => path.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
 
-/** Why a job that has succeeded counts as failed. Jobs, steps and the clients all decide by this. */
-export function failingHazards(job: Pick<JobView, 'hazards'> | undefined): string[] {
-  return job?.hazards?.flatMap(({ fails, warning }) => (fails === true ? warning : [])) ?? []
+/** Marks the findings that fail their job. One without a kind is only a warning. */
+export function judge(findings: readonly Hazard[], { acceptsLoss, strict }: Acceptance = {}): Hazard[] {
+  const fails = { missing: acceptsLoss !== true, wrong: strict === true }
+  return findings.map((each) => (each.kind !== undefined && fails[each.kind] ? { ...each, fails: true } : each))
 }
 
-export function hazardsOf(
-  job: Job,
-  { appendedTo = [], strict }: Pick<JobRecord, 'appendedTo' | 'strict'> = {}
-): JobView['hazards'] {
-  const failure = strict === true && { fails: true }
+/** Why a job that has succeeded counts as failed. */
+export function failingHazards(job: Pick<JobView, 'hazards'> | undefined): Hazard[] {
+  return job?.hazards?.filter(({ fails }) => fails === true) ?? []
+}
+
+/** The same as one sentence for those who set fields, or '' if nothing fails the job. */
+export function verdictText(job: Pick<JobView, 'hazards'> | undefined): string {
+  const failing = failingHazards(job)
+  const fields = new Set(failing.flatMap(({ kind }) => (kind === undefined ? [] : `\`${ACCEPTED_BY[kind].field}\``)))
+  const text = failing.map(({ kind, warning }) => (kind === 'missing' ? `incomplete result: ${warning}` : warning))
+  return text.join('; ') + (fields.size === 0 ? '' : `. To accept that, set ${[...fields].join(' and ')}`)
+}
+
+/** The findings that a job's view has. */
+export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['hazards'] {
   // Earlier attempts count, since a restart restores their files.
   const paths = new Set(Object.values(job.ends).flatMap(({ end }) => end.observed?.databases ?? []))
-  const hazards: JobView['hazards'] = [...paths].slice(0, MAX_DATABASES).map((reported) => {
+  const hazards = [...paths].slice(0, MAX_DATABASES).map((reported): Hazard => {
     const path = printable(reported)
     const warning = `several providers wrote to the SQLite file ${path}, so it may have lost rows: locks do not cross providers. Give each its own file`
-    return { code: 'shared-sqlite', path, warning, ...failure }
+    return { code: 'shared-sqlite', kind: 'wrong', path, warning }
   })
-  for (const path of appendedTo.map(printable)) {
+  for (const path of record?.appendedTo?.map(printable) ?? []) {
     const warning = path.endsWith('/')
       ? `rows may repeat in ${path}, where Ray Data has appended to the files of an earlier attempt. Pass mode="overwrite" to its write call`
       : `rows may repeat in ${path}: several providers appended to their copies of it after a restart. Give each its own file`
-    hazards.push({ code: 'repeated-rows', path, warning, ...failure })
+    hazards.push({ code: 'repeated-rows', kind: 'wrong', path, warning })
   }
   const ends = gangOf(job)?.members.map(({ peer }) => job.ends[endKey(job.attempt, peer)]?.end) ?? []
   // A program that failed or was stopped may not have come so far.
@@ -38,5 +64,28 @@ export function hazardsOf(
     // This fails nothing, since a launcher may also start programs that need no process group.
     hazards.push({ code: 'never-connected', warning })
   }
-  return hazards.length === 0 ? undefined : hazards
+  const { unshared } = record ?? {}
+  // The advice on a failure explains a missing file itself.
+  const isExplained = unshared?.missingFile !== undefined && job.outcome?.cause === EndCause.failed
+  // This fails nothing, since ranks that each write a shard, and read no other, get the local result.
+  if (unshared !== undefined && !isExplained) hazards.push({ code: 'unshared', warning: unsharedText(unshared) })
+  return hazards.length === 0 ? undefined : judge(hazards, record)
+}
+
+export function missingFiles(rows: ReadonlyArray<{ name: string; missing: boolean; reason: string }>): Hazard[] {
+  return rows
+    .filter(({ missing, reason }) => missing || reason !== '')
+    .map(({ name, reason }) => ({ code: 'missing-files', kind: 'missing', warning: `${name}: ${reason}` }))
+}
+
+/** Adds the files that this copy of the result lacks to the findings of the job's view. */
+export function withVerdict(result: JobResult, acceptance?: Acceptance): JobResult {
+  const { job, providers, upload } = result
+  const hazards = [...judge(missingFiles(providers), acceptance), ...(result.hazards ?? [])]
+  // No flag accepts this, since nothing is lost.
+  if (upload?.problem !== undefined) {
+    const warning = `not uploaded: ${upload.problem}. The local files are kept; upload them with: swarm job result ${job} --output ${shellWord(upload.url)}`
+    hazards.push({ code: 'not-uploaded', warning, fails: true })
+  }
+  return hazards.length === 0 ? result : { ...result, hazards }
 }

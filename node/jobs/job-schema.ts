@@ -28,14 +28,18 @@ const CachedModelsField = z
 const HazardsField = z
   .array(
     z.object({
-      code: z.string().describe('`never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added'),
+      code: z.string().describe('such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added'),
+      kind: z
+        .enum(['missing', 'wrong'])
+        .optional()
+        .describe('`acceptLoss` accepts what is missing, and `strict: false` what is wrong'),
       path: z.string().optional(),
       warning: z.string(),
       fails: z.boolean().optional().describe('whether a run that succeeded exits with 125 for it')
     })
   )
   .optional()
-  .describe('what the program did that can make its result wrong')
+  .describe('what is or may be wrong with the result; only the result also lists its missing files')
 
 const LossSchema = z.object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
 

@@ -47,11 +47,7 @@ export async function packageWarnings(node: JobLogReader, jobs: Iterable<JobId>)
 export async function jobWarnings(node: JobLogReader, job: JobId): Promise<string[]> {
   const view = await node.findJob(job).catch(() => undefined)
   const hazards = view?.hazards?.map(({ warning }) => warning) ?? []
-  return (await packageWarnings(node, [job])).concat(
-    hazards,
-    view?.unshared?.warning ?? [],
-    await modelWarnings(node, [job])
-  )
+  return (await packageWarnings(node, [job])).concat(hazards, await modelWarnings(node, [job]))
 }
 
 /** The warnings about models that came from a cache. Never rejects. */

@@ -209,9 +209,9 @@ test('a program that succeeded raises if its result is wrong, missing or incompl
 from swarm._client import node
 view = {"job": "j", "name": "n", "phase": "ended", "startedAt": 1, "command": [], "outcome": {"cause": "succeeded"}}
 node.wait_for = lambda *_, **__: view
-for missing, reason in ((False, ""), (True, "offline"), (False, "too large")):
-    result = {"providers": [{"name": "p", "missing": missing, "reason": reason}], "hazards": [{"warning": "rows repeat", "fails": True}]}
-    answers = {"jobs/j": view, "jobs/j/result": result}
+for kind, fails in (("wrong", True), ("missing", True), ("wrong", False), ("missing", False)):
+    result = {"providers": [], "hazards": [{"kind": kind, "warning": "rows", "fails": fails}]}
+    answers = {"jobs/j": view, "jobs/j/result": result, "jobs/j/files": {"folders": []}}
     node.ask = lambda method, path, *_: answers[path]
     try:
         swarm.find("j").result()
@@ -220,7 +220,7 @@ for missing, reason in ((False, ""), (True, "offline"), (False, "too large")):
 `
   })
   const { stdout, stderr } = await node.python(['main.py'])
-  t.regex(stdout, /rows repeat.*\n.*not downloaded: p: offline\n.*not downloaded: p: too large$/, stderr)
+  t.regex(stdout, /^j: rows.* strict=False\nj: incomplete result: rows.* accept_loss=True$/, stderr)
 })
 
 test('files() names lost providers', async (t) => {
@@ -229,7 +229,8 @@ test('files() names lost providers', async (t) => {
     'main.py': `from swarm._client import job, node
 row = {"name": "ben", "folder": "", "missing": True, "reason": "gone"}
 node.wait_for = lambda *_, **__: {}
-node.ask = lambda *_: {"folders": [], "providers": [row], "dropped": [{**row, "name": "carl"}]}
+hazards = [{"kind": "missing", "warning": "ben: gone"}]
+node.ask = lambda *_: {"folders": [], "providers": [row], "hazards": hazards, "dropped": [{**row, "name": "carl"}]}
 job.Job("j-1", job.Job.files).files()
 `
   })

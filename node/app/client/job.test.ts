@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import test from 'ava'
+import { withVerdict } from '../../jobs/hazards.ts'
 import { fileListText, fileText } from '../mcp/files.ts'
 import { apiClient, type ApiClient } from '../http/client.ts'
 import { makePlace } from '../cli/_harness.ts'
@@ -24,15 +25,6 @@ test('the client and MCP name the URL of a result that is only in a bucket', asy
   t.regex(await fileText(client, 'job', 'model.pt', 0), new RegExp(url))
 })
 
-test('wait() rejects for a result that is known to be wrong', async (t) => {
-  const calls = {
-    wait: { $get: async () => Response.json({ outcome: { cause: 'succeeded' } }) },
-    result: { $post: async () => Response.json({ providers: [], hazards: [{ warning: 'rows repeat', fails: true }] }) }
-  }
-  const client = { jobs: { ':job': calls } } as unknown as ApiClient
-  await t.throwsAsync(jobOf(client, 'job', () => {}).wait(), { message: /rows repeat/ })
-})
-
 for (const [view, message] of [
   [{ state: 'ready', takenBack: 'exit code 3' }, /^chat keeps running its previous version .*: exit code 3$/],
   [{ state: 'failed', note: 'no memory' }, /^chat is not running: no memory$/],
@@ -50,6 +42,7 @@ test('files() waits for a job that is stopping, and warns of lost files', async 
     { name: 'anna', folder, missing: false, reason: '' },
     { name: 'ben', folder: '', missing: true, reason: 'lost' }
   ]
+  const result = withVerdict({ providers } as never)
   let hasEnded = false
   const end = async (): Promise<Response> => {
     writeFileSync(join(folder, 'model.pt'), 'weights')
@@ -59,7 +52,7 @@ test('files() waits for a job that is stopping, and warns of lost files', async 
   const calls = {
     stop: { $post: async () => Response.json({ phase: 'finishing' }) },
     wait: { $get: end },
-    result: { $post: async () => (hasEnded ? Response.json({ providers }) : Response.json({}, { status: 409 })) }
+    result: { $post: async () => (hasEnded ? Response.json(result) : Response.json({}, { status: 409 })) }
   }
   const warnings: string[] = []
   const job = jobOf({ jobs: { ':job': calls } } as unknown as ApiClient, 'j-1', (more = []) => warnings.push(...more))

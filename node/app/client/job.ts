@@ -5,7 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
-import { failingHazards } from '../../jobs/hazards.ts'
+import { verdictText } from '../../jobs/hazards.ts'
 import { missingOutputs, resultNotices, runWarnings } from '../job-text/summary.ts'
 import { responseJson, type ApiClient, responseBytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
@@ -32,11 +32,9 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)
       const jobResult = await acrossRestarts(fetchResult)
-      const missing = missingOutputs(jobResult)
-      if (jobResult.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
-      if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
-      const wrong = failingHazards(jobResult)
-      if (wrong.length > 0) throw new JobFailedError(`${wrong.join('; ')}. \`strict: false\` accepts that`, state)
+      const verdict = verdictText(jobResult)
+      if (verdict !== '') throw new JobFailedError(verdict, state)
+      warn(missingOutputs(jobResult).map((line) => `the result of ${id} is incomplete: ${line}`))
       return state
     },
     async files() {

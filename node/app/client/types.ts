@@ -117,7 +117,7 @@ export interface JobFields {
   restarts?: number | undefined
   /** run at the project's local path with your $HOME (default: the in-place setting, which is on) */
   inPlace?: boolean | undefined
-  /** with --min-nodes: count the result as complete even if files were lost with a provider */
+  /** succeed even if files are known to be missing from the result */
   acceptLoss?: boolean | undefined
   /** with --min-nodes: automatically replace a provider that slows down the others (a straggler) */
   replaceSlow?: boolean | undefined
@@ -754,11 +754,13 @@ export interface JobState {
         warning: string
       }>
     | undefined
-  /** what the program did that can make its result wrong */
+  /** what is or may be wrong with the result; only the result also lists its missing files */
   hazards?:
     | Array<{
-        /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
+        /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
         code: string
+        /** `acceptLoss` accepts what is missing, and `strict: false` what is wrong */
+        kind?: 'missing' | 'wrong' | undefined
         path?: string | undefined
         warning: string
         /** whether a run that succeeded exits with 125 for it */
@@ -4139,11 +4141,13 @@ export interface Operations {
             warning: string
           }>
         | undefined
-      /** what the program did that can make its result wrong */
+      /** what is or may be wrong with the result; only the result also lists its missing files */
       hazards?:
         | Array<{
-            /** `never-connected`, `shared-sqlite` or `repeated-rows`; more codes may be added */
+            /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
             code: string
+            /** `acceptLoss` accepts what is missing, and `strict: false` what is wrong */
+            kind?: 'missing' | 'wrong' | undefined
             path?: string | undefined
             warning: string
             /** whether a run that succeeded exits with 125 for it */

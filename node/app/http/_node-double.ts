@@ -1,4 +1,5 @@
 /** A `SwarmNode` for tests of the API and the command line. Tests set its state, push its events, and read the calls it got. */
+import { withVerdict } from '../../jobs/hazards.ts'
 import type { Config } from '../../core/config/index.ts'
 import { Duplex } from 'node:stream'
 import type { DataView } from '../../files/data/data-node.ts'
@@ -243,7 +244,7 @@ export function createNodeDouble(): NodeDouble {
     },
     async result() {
       if (node.state.result === undefined) throw new NodeError(NodeErrorCode.jobNotEnded, 'the job has not ended')
-      return node.state.result
+      return withVerdict(node.state.result)
     },
     async dashboard() {
       return {

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { EndCause } from '../../../protocol/messages/messages.ts'
+import { withVerdict } from '../../jobs/hazards.ts'
 import type { JobResult } from '../../jobs/job.ts'
 import { judgeClocks } from '../../network/clocks.ts'
 import { jobOf, OTHER, statusOf } from '../http/_samples.ts'
@@ -32,7 +33,7 @@ test('a loss that makes the result incomplete is named once', (t) => {
       { name: 'cleo', reason: 'its newest files in data/ are lost' }
     ]
   } as JobResult
-  t.deepEqual(resultNotices('train', result), [
+  t.deepEqual(resultNotices('train', withVerdict(result)), [
     'the result of train is incomplete: ben: its newest files in out/ are lost; run the job again',
     'train lost the provider cleo: its newest files in data/ are lost'
   ])

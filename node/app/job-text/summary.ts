@@ -3,13 +3,14 @@ import { basename, relative, resolve } from 'node:path'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
+import { ACCEPTED_BY, failingHazards, type Hazard } from '../../jobs/hazards.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause, ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { PROJECT_REJECTED_WARNING } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import { printDetached } from '../connection/background-work.ts'
 import { fieldList } from '../format/table.ts'
-import { plain, shellWord } from '../format/text.ts'
+import { plain } from '../format/text.ts'
 import { bytes, count, dateTime, duration } from '../format/units.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { isConnectivityFailure, outcomeText } from './outcome.ts'
@@ -28,19 +29,12 @@ import { costText } from '../format/cost.ts'
 import { outsideAdvice, outsideLines } from './written-outside.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 
-/** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
-export function missingOutputs(result: JobResult | undefined): string[] {
+const isMissing = ({ kind, code }: Hazard): boolean => kind === 'missing' || code === 'not-uploaded'
+
+/** One line for each finding of missing files. `result` is undefined if the node has none. */
+export function missingOutputs(result: Pick<JobResult, 'hazards'> | undefined): string[] {
   if (result === undefined) return ['the node has no result for this job']
-  const { job, upload } = result
-  const missing = result.providers
-    .filter(({ missing, reason }) => missing || reason !== '')
-    .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
-  if (upload?.problem === undefined) return missing
-  const retryCommand = `swarm job result ${job} --output ${shellWord(plain(upload.url))}`
-  return [
-    ...missing,
-    `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${retryCommand}`
-  ]
+  return result.hazards?.filter(isMissing).map(({ warning }) => plain(warning)) ?? []
 }
 
 /**
@@ -66,29 +60,24 @@ export function resultNotices(job: string, result: JobResult | undefined): strin
   ]
 }
 
-export function runWarnings(job: Pick<JobView, 'unshared' | 'cachedModels' | 'hazards'> | undefined): string[] {
-  return [...cachedModelWarnings(job), ...unsharedWarnings(job), ...hazardWarnings(job)]
-}
-
-export function hazardWarnings(job: Pick<JobView, 'hazards'> | undefined): string[] {
-  return job?.hazards?.map(({ warning }) => plain(warning)) ?? []
+/** All warnings but those of `missingOutputs`. */
+export function runWarnings(job: Pick<JobView, 'cachedModels' | 'hazards'> | undefined): string[] {
+  const hazards = job?.hazards?.filter((each) => !isMissing(each)) ?? []
+  return [...cachedModelWarnings(job), ...hazards.map(({ warning }) => plain(warning))]
 }
 
 export function cachedModelWarnings(job: Pick<JobView, 'cachedModels'> | undefined): string[] {
   return job?.cachedModels?.map(({ warning }) => plain(warning)) ?? []
 }
 
-function unsharedWarnings(job: Pick<JobView, 'unshared'> | undefined): string[] {
-  return job?.unshared === undefined ? [] : [plain(job.unshared.warning)]
-}
-
-/** The warning for a report that also has `failureLines`, which explain a missing file themselves. */
-export function unsharedSummary(view: JobView): string[] {
-  return lacksUnsharedFile(view) ? [] : unsharedWarnings(view)
-}
-
-function lacksUnsharedFile({ unshared, outcome }: JobView): boolean {
-  return unshared?.missingFile !== undefined && outcome?.cause === EndCause.failed
+/** Prints all findings about a result, and the flags that accept those that fail its job. */
+export function printFindings(err: Sink, result: JobResult | undefined): void {
+  printMissingOutputs(err, missingOutputs(result))
+  printLeftBehind(err, result)
+  for (const warning of runWarnings(result)) warn(err, warning)
+  if (result?.outcome.cause !== EndCause.succeeded) return
+  for (const kind of new Set(failingHazards(result).flatMap((each) => each.kind ?? [])))
+    err.line(`${err.colors.dim('→')} ${ACCEPTED_BY[kind].flag} accepts a result with ${kind} data`)
 }
 
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
@@ -124,8 +113,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   for (const note of sync?.notes ?? []) warn(err, plain(note))
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
-  printLeftBehind(err, result)
-  for (const warning of runWarnings(result)) warn(err, warning)
+  printFindings(err, result)
 }
 
 /** The directories and the log of a result, one per line. */
@@ -313,7 +301,7 @@ export function failureLines(
     [EndCause.environmentFailed]: [...missingTools, outcome.detail]
   }
   const advice =
-    (lacksUnsharedFile(view) ? unsharedWarnings(view)[0] : localAdvice) ??
+    (outcome.cause === EndCause.failed && view.unshared?.missingFile ? plain(view.unshared.warning) : localAdvice) ??
     programAdvice(errorLinesByCause[outcome.cause as keyof typeof errorLinesByCause] ?? [], view.image !== undefined) ??
     (outcome.reasonCode === ReasonCode.packages ? NO_PACKAGES_ADVICE : undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)

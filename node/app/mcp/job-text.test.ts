@@ -1,4 +1,5 @@
 import test from 'ava'
+import { withVerdict } from '../../jobs/hazards.ts'
 import type { ApiClient } from '../http/client.ts'
 import { fileListText } from './files.ts'
 import { jobText } from './job-text.ts'
@@ -10,7 +11,7 @@ test('an agent learns whose files are lost, and the whole reason', async (t) => 
   const reply = (body: object) => async () => Response.json(body)
   const calls = {
     $get: reply({ job: 'j-1', name: 'train', phase: 'ended', startedAt: 1, members: [], outcome }),
-    result: { $post: reply({ providers: [ben], dropped: [{ ...ben, name: 'carl' }] }) },
+    result: { $post: reply(withVerdict({ providers: [ben], dropped: [{ ...ben, name: 'carl' }] } as never)) },
     files: { $get: reply({ folders: [{ name: 'anna', folder: '/out', reason: '', files: [] }, ben] }) }
   }
   const client = { jobs: { ':job': calls }, receipts: { $get: reply({ receipts: [] }) } } as unknown as ApiClient

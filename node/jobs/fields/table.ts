@@ -397,16 +397,12 @@ export const JOB_FIELDS = {
     "run at the project's local path with your $HOME (default: the in-place setting, which is on)",
     { topic: 'results', to: 'job.inPlace', page: '../guides/in-place.md' }
   ),
-  acceptLoss: field(
-    booleanFlag,
-    'with --min-nodes: count the result as complete even if files were lost with a provider',
-    {
-      topic: 'multiNode',
-      to: 'job.acceptLoss',
-      not: ['service', 'notebook'],
-      page: '../guides/fault-tolerance.md#lost-files'
-    }
-  ),
+  acceptLoss: field(booleanFlag, 'succeed even if files are known to be missing from the result', {
+    topic: 'results',
+    to: 'job.acceptLoss',
+    not: ['service', 'notebook'],
+    page: '../guides/fault-tolerance.md#lost-files'
+  }),
   replaceSlow: field(
     booleanFlag,
     'with --min-nodes: automatically replace a provider that slows down the others (a straggler)',

@@ -8,6 +8,7 @@ import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { checkedOutcome } from '../../../protocol/requester/running/sync.ts'
 import { CALL_FOLDER } from '../../lease/image/calls.ts'
 import { KeyedQueue } from '../../core/queues.ts'
+import { judge, missingFiles } from '../hazards.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { Buckets } from '../../files/buckets/buckets.ts'
 import type { Location } from '../../files/buckets/logins.ts'
@@ -122,9 +123,10 @@ export class ResultUploads {
     this.#stopping.abort()
   }
 
-  async #send(job: JobId, location: Location, rows: OutputRows): Promise<ResultUpload> {
+  async #send(job: JobId, location: Location, all: OutputRows): Promise<ResultUpload> {
     const { buckets, files } = this.#options
-    if (rows.length === 0 || rows.some(({ missing, reason }) => missing || reason !== ''))
+    const rows = all.filter(({ missing }) => !missing)
+    if (rows.length === 0 || judge(missingFiles(all), files.get(job)).some(({ fails }) => fails))
       throw new Error('the result is incomplete')
     const outputs = rows.map((row) => ({ ...row, blob: { sha256: '', sizeBytes: 0 } }))
     const folders = outputs.map((row) => ({ folder: row.folder, prefix: prefixOf(files.get(job), row, outputs) }))

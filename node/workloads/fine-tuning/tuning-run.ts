@@ -1,4 +1,5 @@
 /** Runs one fine-tuning job, from submission until its adapter is served, and persists its state. */
+import { verdictText } from '../../jobs/hazards.ts'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -105,9 +106,11 @@ export class TuningRun implements Workload {
       const reason = outcome === undefined ? 'it has no result' : namedEndDetail(outcome, members)
       return await this.#fail('training_failed', reason)
     }
-    const { providers } = await node.result(swarmJob)
+    const result = await node.result(swarmJob)
+    const { providers } = result
     const output = adapterOutput({ providers }) ?? providers.find(({ missing }) => !missing)?.folder
     if (output === undefined) return await this.#fail('result_lost', 'the provider did not return the adapter')
+    if (verdictText(result) !== '') return await this.#fail('result_lost', verdictText(result))
     await this.#deployAdapter(output, signal)
   }
 

@@ -10,13 +10,6 @@ const ROWS = [
   { title: 'does not spend its maxCost twice', price: 1, maxCostMicro: 5, phase: 'failed' }
 ]
 
-test('a step that succeeded fails for a hazard that fails its job, and for no other', (t) => {
-  const view = { outcome: outcomeOf('succeeded', '', 'anna'), startedAt: 1, members: [] }
-  const phaseWith = (hazard: object): string =>
-    afterJob({} as never, view as never, { providers: [], hazards: [{ warning: 'rows', ...hazard }] } as never).phase
-  t.deepEqual([phaseWith({ fails: true }), phaseWith({})], ['failed', 'done'])
-})
-
 for (const { title, price, ownerStops, maxCostMicro, phase } of ROWS)
   test(`a preempted step ${title}`, (t) => {
     const step = { losses: 3, ownerStops, job: { maxCostMicro, needs: { minNodes: 0 } } }

@@ -1,7 +1,7 @@
 /** Computes a step's next state when its job or map has ended. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
-import { failingHazards } from '../../jobs/hazards.ts'
+import { verdictText } from '../../jobs/hazards.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import type { MapView } from '../maps/setup.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
@@ -27,11 +27,8 @@ export function afterJob(step: SavedStep, view: JobView, result: JobResult): Sav
   if (outcome === undefined) return markFailed(step, 'its job has no outcome')
   const endedStep = { ...step, provider: providerOf(view), endedAt: Date.now() }
   const end = jobEnd(outcome)
-  const incomplete = providers.find(({ missing, reason }) => missing || reason !== '')
-  if (end === 'succeeded' && incomplete !== undefined)
-    return markFailed(endedStep, `its result is incomplete: ${incomplete.reason}`)
-  const [hazard] = failingHazards(result)
-  if (end === 'succeeded' && hazard !== undefined) return markFailed(endedStep, `${hazard}, or set strict: false`)
+  const verdict = verdictText(result)
+  if (end === 'succeeded' && verdict !== '') return markFailed(endedStep, verdict)
   // A provider can decline to keep a result, as pool providers do. The result was then downloaded instead.
   const isOnlyAtProvider = step.isOnlyAtProvider && providers.every(({ folder }) => folder === '')
   if (end === 'succeeded') return { ...endedStep, phase: StepPhase.done, losses: 0, isOnlyAtProvider }

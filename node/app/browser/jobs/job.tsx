@@ -83,7 +83,6 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
             `, ${endedAt === undefined ? 'running for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
         </p>
         <CostLine of={view} />
-        {view.unshared !== undefined && <p class="notice warn">{view.unshared.warning}</p>}
         {view.hazards?.map(({ warning }) => (
           <p key={warning} class="notice warn">
             {warning}

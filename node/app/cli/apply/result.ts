@@ -12,7 +12,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { isTrusted } from '../../format/relation.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { PlanRow } from '../../job-text/plan.ts'
-import { missingOutputs } from '../../job-text/summary.ts'
+import { failingHazards } from '../../../jobs/hazards.ts'
 
 export interface LocalResult {
   result: JobResult
@@ -44,7 +44,7 @@ export async function localResult(client: ApiClient, record: JobRecord, view: Jo
   const doubts: Doubt[] = []
   // One stranger is enough, since members exchange files, and a restart restores those of earlier members.
   if (!members.every(isTrusted) || (await hasFormerStranger(client, members, result))) doubts.push('stranger')
-  if (missingOutputs(result).length > 0) doubts.push('incomplete')
+  if (failingHazards(result).some(({ kind }) => kind !== 'wrong')) doubts.push('incomplete')
   const providers = new Set([...members, ...result.providers, ...(result.dropped ?? [])].map(({ peer }) => peer))
   return { result, folders, doubts, providers: [...providers] }
 }

@@ -15,7 +15,8 @@ import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { stopJobs } from '../job/stop.ts'
 import { hasRun } from '../../job-text/outcome.ts'
-import { missingOutputs, printMissingOutputs } from '../../job-text/summary.ts'
+import { failingHazards } from '../../../jobs/hazards.ts'
+import { printFindings } from '../../job-text/summary.ts'
 import { printJson, type Sink, warn } from '../../terminal/output.ts'
 import { formatPathList } from '../dev-sync/push.ts'
 import {
@@ -60,9 +61,9 @@ export async function stopSession(invocation: Invocation<DevFlags>): Promise<num
   // Fetch the job again: if it was waiting for a restart, its earlier attempt shows up only after it has ended.
   const viewAfterStop = await fetchSessionJob(client, job)
   if (viewAfterStop === undefined || !hasRun(viewAfterStop)) return ExitCode.ok
-  const missing = missingOutputs(await responseJson(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
-  if (viewBeforeStop?.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
-  return missing.length > 0 ? ExitCode.badResult : ExitCode.ok
+  const result = await responseJson(client.jobs[':job'].result.$post({ param: { job }, json: {} }))
+  if (viewBeforeStop?.phase === 'ended') printFindings(invocation.output.err, result)
+  return failingHazards(result).length > 0 ? ExitCode.badResult : ExitCode.ok
 }
 
 export async function pullChanges(invocation: Invocation<DevFlags>): Promise<number> {

@@ -7,16 +7,11 @@ import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { isInteractive } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
-import { briefInTerminal, printJson, warn } from '../../terminal/output.ts'
+import { briefInTerminal, printJson } from '../../terminal/output.ts'
 import { urlForOutput } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
-import {
-  missingOutputs,
-  printLeftBehind,
-  printMissingOutputs,
-  resultLines,
-  runWarnings
-} from '../../job-text/summary.ts'
+import { failingHazards } from '../../../jobs/hazards.ts'
+import { printFindings, resultLines } from '../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
@@ -120,17 +115,14 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   const result = await responseJson(client.jobs[':job'].result.$post({ param: { job }, json }))
   const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const runExitCode = exitCodeOf(result.outcome, view.startedAt !== undefined)
-  const missing = missingOutputs(result)
-  const exitCode = missing.length > 0 ? ExitCode.badResult : ExitCode.ok
+  const exitCode = failingHazards(result).length > 0 ? ExitCode.badResult : ExitCode.ok
   const unfinished = await unfinishedAdapter(view, result)
   if (output.json) {
     printJson(output, { ...result, runExitCode, unfinished })
     return exitCode
   }
   output.err.line(outcomeText(view, result.outcome))
-  printMissingOutputs(output.err, missing)
-  printLeftBehind(output.err, result)
-  for (const warning of runWarnings(result)) warn(output.err, warning)
+  printFindings(output.err, result)
   output.out.line(resultLines(result))
   printUnfinished(output.err, job, unfinished)
   return exitCode

@@ -24,14 +24,7 @@ import { outcomeText } from '../../job-text/outcome.ts'
 import { nameOf, roleNames } from '../../job-text/text.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import { funnelLine } from '../../job-text/refusals.ts'
-import {
-  cachedModelWarnings,
-  failureLines,
-  hazardWarnings,
-  receiptLines,
-  syncLines,
-  unsharedSummary
-} from '../../job-text/summary.ts'
+import { cachedModelWarnings, failureLines, receiptLines, syncLines } from '../../job-text/summary.ts'
 import { coloredJobState } from './list.ts'
 import { connectToOneJob } from './named-job.ts'
 import { dataTable } from './show-data.ts'
@@ -159,8 +152,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
     search: funnelLine(view.funnel),
     output: view.output,
     models: cachedModelWarnings(view).join('\n'),
-    warnings: hazardWarnings(view).join('\n'),
-    'not shared': unsharedSummary(view).join(),
+    warnings: view.hazards?.map(({ warning }) => plain(warning)).join('\n') ?? '',
     price: priceField(view),
     cost: costText(view),
     receipts: receiptLines(receipts, view),

@@ -13,7 +13,7 @@ import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { hasRun } from '../../job-text/outcome.ts'
-import { missingOutputs, printLeftBehind, printMissingOutputs, runWarnings } from '../../job-text/summary.ts'
+import { printFindings } from '../../job-text/summary.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workloadCommand } from './workloads.ts'
@@ -185,9 +185,7 @@ async function stopJob({ client, flags, output: { err } }: StopContext, initialV
     ? `its files are in ${view.output}`
     : `no files were downloaded, see \`swarm job result ${job}\``
   err.line(`${job} is stopped; ${filesText}`)
-  printMissingOutputs(err, missingOutputs(result))
-  printLeftBehind(err, result)
-  for (const warning of runWarnings(result)) warn(err, warning)
+  printFindings(err, result)
   return view
 }
 

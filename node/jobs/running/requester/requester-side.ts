@@ -14,6 +14,7 @@ import { unlessAborted } from '../../../core/shared-work.ts'
 import type { DataNode } from '../../../files/data/data-node.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult, MapSource } from '../../node.ts'
+import { withVerdict } from '../../hazards.ts'
 import { packageChanges } from '../../package-changes.ts'
 import { rulesOfJob } from '../../people/audience-rules.ts'
 import { MembersError } from '../../members/errors.ts'
@@ -422,7 +423,7 @@ export class RequesterSide {
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
     await trackStoredResult(this.parts.trail, result, options)
     const changes = await packageChanges(this, job)
-    return changes.length === 0 ? result : { ...result, packageChanges: changes }
+    return withVerdict(changes.length === 0 ? result : { ...result, packageChanges: changes }, record)
   }
 
   async attach(job: JobId, target: Job.AttachTarget): Promise<Job.Attachment> {

@@ -16,7 +16,6 @@ import { findAppended, findNotRestored, findSurplus, judgeLoss, type Loss } from
 import { readResultFolder, removeFiles, type ResultFolder, sizeOfFiles } from './folder.ts'
 import { type LostWorker, lostWorkers, readWorkerBackup } from './lost-worker.ts'
 
-const ADVICE = 'run the job again, or pass --accept-loss if it can do without them'
 const MAX_TRIES = 20
 const RETRY_MS = 15_000
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000
@@ -88,8 +87,7 @@ export class Reconciler {
     for (const worker of this.#lostWorkers(job).filter((each) => !isKnown(each))) {
       const { row, ...recovery } = await this.#recover(job, record, worker, withRecovered, signal)
       const isIncomplete = recovery.lacksResults && record.acceptsLoss !== true
-      if (isIncomplete || !row.missing)
-        unpacked.push({ ...row, reason: isIncomplete ? `${row.reason}; ${ADVICE}` : '' })
+      if (isIncomplete || !row.missing) unpacked.push({ ...row, reason: isIncomplete ? row.reason : '' })
       if (!row.missing) withRecovered.push(await readResultFolder(row.folder))
       dropped.push({ peer: row.peer, name: row.name, reason: row.reason })
       replaced.push(recovery.replaced)
@@ -102,7 +100,7 @@ export class Reconciler {
       const { peer, name } = members.find((each) => each.peer === job.loss?.peer) ?? rows[0]
       dropped.push({ peer, name, reason })
       if (loss.hasResults && record.acceptsLoss !== true)
-        rows[0].reason = [rows[0].reason, reason, ADVICE].filter(Boolean).join('; ')
+        rows[0].reason = [rows[0].reason, reason].filter(Boolean).join('; ')
     }
 
     const surplus = findSurplus(folders, replaced.flat())

@@ -130,7 +130,7 @@ class Fields(TypedDict, total=False):
     restarts: int
     # run at the project's local path with your $HOME (default: the in-place setting, which is on)
     in_place: bool
-    # with min_nodes: count the result as complete even if files were lost with a provider
+    # succeed even if files are known to be missing from the result
     accept_loss: bool
     # with min_nodes: automatically replace a provider that slows down the others (a straggler)
     replace_slow: bool

@@ -155,7 +155,7 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
         raise JobError(job)
     result = node.ask("POST", f"jobs/{node.part(job.id)}/result", {})
     notices.say(notices.of_packages(result))
-    job._check_upload(result)
+    job._check_result(result)
     paths = _result_files(result)
     ended = _outcome_in(paths) or _unpack_again(job)
     if ended is None:

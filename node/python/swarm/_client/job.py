@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 U = TypeVar("U")
+_ACCEPTED_BY = {"missing": "accept_loss=True", "wrong": "strict=False"}
 
 
 class Job(Generic[T]):
@@ -126,21 +127,17 @@ class Job(Generic[T]):
         """Waits for the job to finish, and raises a JobError unless it succeeded and its result is complete."""
         if self.wait().state != "succeeded":
             raise JobError(self)
-        result = node.ask("POST", f"jobs/{node.part(self.id)}/result", {})
-        self._check_upload(result)
-        missing = [f"{each['name']}: {each['reason']}" for each in result["providers"] if each["missing"] or each["reason"]]
-        if missing:
-            raise JobError(self, f"some files of {self.id} were not downloaded: {'; '.join(missing)}")
-        wrong = [each["warning"] for each in result.get("hazards", ()) if each.get("fails")]
-        if wrong:
-            raise JobError(self, f"{'; '.join(wrong)}. strict=False accepts that")
+        self._check_result(node.ask("POST", f"jobs/{node.part(self.id)}/result", {}))
         return self
 
-    def _check_upload(self, result: dict[str, Any]) -> None:
-        upload = result.get("upload", {})
-        if "problem" in upload and self.state == "succeeded":
-            again = f"swarm job result {self.id} --output {upload['url']}"
-            raise JobError(self, f"the result of {self.id} was not uploaded: {upload['problem']}; repeat with `{again}`")
+    def _check_result(self, result: dict[str, Any]) -> None:
+        """Raises the node's verdict on a job that has succeeded."""
+        failing = [each for each in result.get("hazards", ()) if each.get("fails")]
+        if not failing or self.state != "succeeded":
+            return notices.say(notices.of_missing(self.id, result))
+        text = "; ".join(f"incomplete result: {each['warning']}" if each.get("kind") == "missing" else each["warning"] for each in failing)
+        fields = " and ".join(field for kind, field in _ACCEPTED_BY.items() if any(each.get("kind") == kind for each in failing))
+        raise JobError(self, f"{self.id}: {text}" + (fields and f". To accept that, pass {fields}"))
 
     def _error(self, text: str) -> JobError:
         return JobError(self, text)

@@ -96,18 +96,21 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
 
 def of_run(view: Mapping[str, Any]) -> Iterator[str]:
     yield from (model["warning"] for model in view.get("cachedModels", ()))
-    yield from (hazard["warning"] for hazard in view.get("hazards", ()))
-    if "unshared" in view:
-        yield "".join(filter(str.isprintable, view["unshared"]["warning"]))
+    yield from (hazard["warning"] for hazard in view.get("hazards", ()) if hazard.get("kind") != "missing")
+
+
+def of_missing(job: str, result: Mapping[str, Any]) -> Iterator[str]:
+    for each in result.get("hazards", ()):
+        if each.get("kind") == "missing":
+            yield f"the result of {job} is incomplete: {''.join(filter(str.isprintable, each['warning']))}"
 
 
 def of_absent_files(job: str, result: Mapping[str, Any]) -> Iterator[str]:
     def why(row: Mapping[str, Any]) -> str:
         return "".join(filter(str.isprintable, f"{row['name']}: {row['reason']}"))
 
+    yield from of_missing(job, result)
     for each in result["providers"]:
-        if each["missing"] or each["reason"]:
-            yield f"the result of {job} is incomplete: {why(each)}"
         if paths := [top["path"] for top in each.get("writtenOutside", ()) if top["path"].isprintable()]:
             yield f"{job} wrote outside its results, to {', '.join(paths[:3])}: write to the working directory to get such files"
     for each in result.get("dropped", ()):

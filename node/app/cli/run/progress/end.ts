@@ -14,18 +14,13 @@ import { type ApiClient, responseJson } from '../../../http/client.ts'
 import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
 import { exitCodeOf, exitNameOf, hasRun, outcomeText } from '../../../job-text/outcome.ts'
 import {
-  cachedModelWarnings,
   endLines,
-  hazardWarnings,
-  missingOutputs,
   printDifferences,
+  printFindings,
   printJobFailure,
-  printLeftBehind,
-  printMissingOutputs,
   printPackageChanges,
   receiptLines,
-  resultLocationText,
-  unsharedSummary
+  resultLocationText
 } from '../../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
 import type { ReceiptJson } from '../../../schema/receipts.ts'
@@ -87,8 +82,8 @@ export async function readEnd(
   const { holders } = await waitForDeletions(async () => await holdersOf(client, job), left)
   const started = view.startedAt !== undefined
   // If the job failed, its own exit code takes precedence.
-  const problems = [...missingOf(view, result), ...failingHazards(result)]
-  const isBadResult = problems.length > 0 && outcome.cause === EndCause.succeeded
+  const isBadResult =
+    outcome.cause === EndCause.succeeded && (result === undefined || failingHazards(result).length > 0)
   // If this command canceled an unreachable job, report a lost provider, not a stop that the calling script never
   // requested.
   const effectiveOutcome =
@@ -101,10 +96,6 @@ export async function readEnd(
   const examples = await exampleCounts(view, result)
   const finishedAt = events.findLast(({ event }) => event === 'job:finishing')?.t ?? view.endedAt
   return { job, exitCode, exit, outcome, view, result, receipts, unfinished, examples, holders, finishedAt }
-}
-
-function missingOf(view: JobView, result: JobResult | undefined): string[] {
-  return hasRun(view) ? missingOutputs(result) : []
 }
 
 /** Lists the providers that store the job only if it asked them to delete it. */
@@ -122,11 +113,7 @@ export async function printEnd(options: EndOptions, end: JobEnd): Promise<void> 
   else showLastSteps(steps, err, end)
   // Without the log on the screen, the failure needs its last lines.
   await printJobFailure(client, options.showsLog === false ? { ...err, isBrief: false } : err, view, needs)
-  printMissingOutputs(err, missingOf(view, result))
-  printLeftBehind(err, result)
-  for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view), ...hazardWarnings(result ?? view)])
-    warn(err, warning)
-  if (failingHazards(result).length > 0) err.line(`${err.colors.red('wrong result:')} --no-strict accepts it`)
+  if (hasRun(view)) printFindings(err, result)
   if (err.isBrief === true) await printBriefResult(options, end)
   else err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletionLines(holders)))
   await printExampleCounts(err, stderr ?? err, end.examples)
