@@ -302,7 +302,7 @@ const ProviderResultSchema = z.object({
   leftBehind: z
     .string()
     .optional()
-    .describe('what did not fit of the working directory; the result is complete without it'),
+    .describe('sockets, links to nothing and deleted files; the result is complete without them'),
   writtenOutside: WrittenOutsideSchema.optional().describe(
     'what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp`'
   ),

@@ -98,20 +98,21 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
   const image = join(stage.dir, 'tool.tar')
   writeFileSync(image, savedImages('docker', [miniImage([hostLayer(), layer], { config })], ['tool:1']))
   const upload = ['--working-dir', stage.folder('print("the uploaded main.py")'), '--', '--size', '3']
+  const accept = ['--no-in-place', '--accept-loss']
   for (const [words, start] of [
     [[], 'args in /app as a user'],
     [upload, 'args --size 3 in /work as a user']
   ] as const) {
     const output = stage.output()
     const flags = ['--memory', '800MB', '--output', output, '--image', image, '--data', `set=${stage.folder('pass')}`]
-    const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', '--no-in-place', ...flags, ...words)
+    const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...accept, ...flags, ...words)
     t.is(code, 0, stdout + stderr)
     for (const line of [start, `sees ${own.join(' ')}`, 'data /data/set/main.py /data/table'])
       t.true(stdout.includes(`${line}\n`), stdout)
     const result = join(output, readdirSync(output).find((name) => name !== 'log.txt') ?? '')
-    t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-left-behind.txt'])
+    t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-lost.txt'])
     t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
-    t.regex(stderr, /not downloaded: .*\/elsewhere: written outside/)
+    t.regex(stderr, /incomplete result: .*\/elsewhere: written outside/)
     t.regex(stderr, /written outside the results: \S+ \/elsewhere \(10 B\)\n/)
     t.is(stderr.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stderr)
   }

@@ -4162,7 +4162,7 @@ export interface Operations {
         sizeBytes: number
         /** the provider had no result or was unreachable */
         missing: boolean
-        /** what did not fit of the working directory; the result is complete without it */
+        /** sockets, links to nothing and deleted files; the result is complete without them */
         leftBehind?: string | undefined
         /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */
         writtenOutside?:
@@ -4188,7 +4188,7 @@ export interface Operations {
             sizeBytes: number
             /** the provider had no result or was unreachable */
             missing: boolean
-            /** what did not fit of the working directory; the result is complete without it */
+            /** sockets, links to nothing and deleted files; the result is complete without them */
             leftBehind?: string | undefined
             /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */
             writtenOutside?:

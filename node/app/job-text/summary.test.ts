@@ -52,10 +52,8 @@ test('files outside of the results are named, with the flag only if it returns t
     'written outside the results: ben: ~/logs (8 B), /tmp/model.pt (8 B)',
     '→ to get these files, run with --in-place'
   ])
-  const inImage = "/opt: written outside of /work, $SWARM_OUTPUT and the image's WORKDIR /app"
-  t.deepEqual(printed(inImage, '/opt'), [
-    `not downloaded: ben: ${inImage}`,
-    '→ while a job runs, `swarm job copy JOB:/work/DIR .` downloads any file; files in $SWARM_OUTPUT have priority',
+  t.deepEqual(printed('/tmp/s: a socket', '/opt'), [
+    'not downloaded: ben: /tmp/s: a socket',
     'written outside the results: ben: /opt (8 B)',
     '→ to get these files, write them to the working directory'
   ])

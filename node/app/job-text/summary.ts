@@ -84,7 +84,7 @@ export function printMissingOutputs({ colors, line }: Sink, missing: readonly st
   for (const problem of missing) line(`${colors.red('incomplete result:')} ${problem}`)
 }
 
-/** Lists what a complete result may lack, such as working directory files that exceeded the size limit. */
+/** Lists what a complete result may lack, such as sockets and links to nothing. */
 export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
   for (const dropped of droppedLines(result)) line(`${colors.yellow('lost provider:')} ${dropped}`)
   for (const key of result?.upload?.skipped ?? [])
@@ -94,10 +94,6 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
     if (deleted !== '') line(`${colors.yellow('deleted in the job, but not here:')} ${plain(name)}: ${plain(deleted)}`)
     if (missing !== '') line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(missing)}`)
   }
-  if (rows.some(({ missing }) => missing !== ''))
-    line(
-      `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/DIR .\` downloads any file; files in $SWARM_OUTPUT have priority`
-    )
   const outside = outsideLines(result)
   for (const each of outside) line(`${colors.yellow('written outside the results:')} ${each}`)
   if (outside.length > 0) line(`${colors.dim('→')} ${outsideAdvice(result)}`)

@@ -10,10 +10,7 @@ import { nameOf } from '../archive/byte-names.ts'
  */
 export const LOST_NOTE = 'swarm-lost.txt'
 export const LEFT_OUT_NOTE = 'swarm-left-out.txt'
-/**
- * Lists what the result lacks although it counts as complete: sockets and dangling links outside of `$SWARM_OUTPUT`,
- * and the files there that did not fit, if the job is not strict.
- */
+/** Lists sockets and dangling links outside of `$SWARM_OUTPUT`, with which no content is lost. */
 const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
 /** Lists the uploaded files that the program deleted or renamed. */
 const DELETED_NOTE = 'swarm-deleted.txt'

@@ -58,8 +58,6 @@ export interface ResultFolders {
   projectPath?: string | undefined
   /** Whether the files in the job's home directory and in `/tmp` are results too, as with `--in-place`. */
   returnsOutside?: boolean | undefined
-  /** Whether a file that does not fit makes the result incomplete, also outside of `$SWARM_OUTPUT`. @default true */
-  isStrict?: boolean | undefined
   /** Whether the node has restarted since the job ran, which makes the result incomplete. */
   wasInterrupted?: boolean | undefined
 }
@@ -108,7 +106,6 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     leavesRayResults: options.leavesRayResults,
     projectPath: options.projectPath,
     returnsOutside: options.returnsOutside,
-    isStrict: options.isStrict,
     wasInterrupted: options.wasInterrupted,
     withoutWork,
     keepsFiles: options.keepsFiles,

@@ -135,13 +135,6 @@ test('the home gets only the room that is left, and the rest is named', (t) => {
   t.regex(files['swarm-lost.txt'] ?? '', /^~\/data: .*result limit/)
 })
 
-test('a file that does not fit makes the result of a strict job incomplete', (t) => {
-  const script = 'write("work/model", "b" * 200_000)'
-  const notesOf = (options: Options) => resultOf(t, script, (root) => ({ ...options(root), maxBytes: 100_000 })).files
-  t.deepEqual(Object.keys(notesOf(() => ({}))), ['swarm-lost.txt'])
-  t.deepEqual(Object.keys(notesOf(() => ({ isStrict: false }))), ['swarm-left-behind.txt'])
-})
-
 for (const parent of ['tmp', 'ray/home'])
   test(`a project below ${parent} returns once, and links to its local path stay links`, (t) => {
     // The copy stands for the second mount.

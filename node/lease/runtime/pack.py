@@ -31,7 +31,7 @@ WORKDIR = given.get("workdir", "")
 # With `--repository`, the program starts below WORK. What it writes elsewhere in WORK goes into the folder ABOVE.
 SUBDIR, ABOVE = given.get("subdir", ""), "repository"
 HOME, RETURNS_OUTSIDE = given.get("home", ""), given.get("returnsOutside", False)
-notes = Notes(given.get("isStrict", True))
+notes = Notes()
 restored = Restored(os.path.dirname(given["output"]))
 # Names in the archive of the folders that were sent, by path.
 sent_folders = {ROOT: ""}
@@ -254,7 +254,7 @@ def find_in_image():
     folder, prefix = os.path.normpath(image.ROOT + WORKDIR), WORKDIR.rstrip("/") + "/"
     elsewhere = find_elsewhere_in_image(*(find_outside().folders.values() if RETURNS_OUTSIDE else ()))
     for top in sorted({path.split("/")[0] for path, _ in elsewhere}):
-        notes.leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LEFT_BEHIND)
+        notes.leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LOST)
 
     def is_wanted(path):
         # The layer also has the folders at which Swarm mounts something, and those above its files.

@@ -4,7 +4,6 @@
  */
 import { SAVING_NOTE } from '../../files/transfer/log-notes.ts'
 import { join } from 'node:path'
-import { isStrict } from '../../../protocol/fit/features.ts'
 import { isGpu } from '../../../protocol/fit/units.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { StepTimesCollector } from '../../files/job-api/step-times.ts'
@@ -109,7 +108,6 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     home: program.home ?? image.home,
     ...(localPaths.mounted && { projectPath: localPaths.mounted.project }),
     ...(localPaths.isInPlace && { returnsOutside: true }),
-    isStrict: isStrict(options.info() ?? {}),
     leavesRayResults: program.leavesRayResults,
     ...(program.subdir !== '' && { subdir: program.subdir })
   })

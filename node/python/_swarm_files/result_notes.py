@@ -1,8 +1,8 @@
 """The notes at the end of a job's result, which name everything that is missing from it.
 
 swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. Both
-fail the run. Outside of `$SWARM_OUTPUT`, swarm-left-behind.txt takes that rest, and also the losses of a job that is not
-strict. swarm-deleted.txt names every uploaded entry that is gone. For swarm-restored.txt, see `restored.py`.
+fail the run. Outside of `$SWARM_OUTPUT`, swarm-left-behind.txt takes that rest, since no content is lost with it.
+swarm-deleted.txt names every uploaded entry that is gone. For swarm-restored.txt, see `restored.py`.
 """
 
 from __future__ import annotations
@@ -19,8 +19,7 @@ _MAX_LINE_BYTES = 780
 
 
 class Notes:
-    def __init__(self, is_strict: bool) -> None:
-        self._is_strict = is_strict
+    def __init__(self) -> None:
         # Whether the working directory is being packed.
         self.is_work = False
         self._lines: dict[str, list[bytes]] = {note: [] for note in _ALL}
@@ -28,7 +27,7 @@ class Notes:
 
     def leave_out(self, name: str, reason: str, note: str = LEFT_OUT) -> None:
         # In the working directory a link to a data set is no result, and neither is a socket.
-        is_harmless = self.is_work and not (self._is_strict and note == LOST)
+        is_harmless = self.is_work and note != LOST
         self.add(LEFT_BEHIND if is_harmless else note, f"{shown(name or '$SWARM_OUTPUT')}: {reason}")
 
     def add(self, note: str, line: str) -> None:

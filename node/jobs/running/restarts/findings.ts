@@ -65,31 +65,11 @@ export function findNotRestored(folders: readonly ResultFolder[]): MissingFile[]
   return first.filter(({ path }) => lacking.every((paths) => paths.has(path)))
 }
 
-export interface Loss {
-  /** The directories, as the program knows them. */
-  where: string
-  /** Whether they are in `$SWARM_OUTPUT`, or have other results. Anything else may be a download. */
-  hasResults: boolean
-}
-
-/** Undefined if only logs and caches are missing. */
-export function judgeLoss(missing: readonly MissingFile[], folders: readonly ResultFolder[]): Loss | undefined {
-  const lost = missing.filter(({ path }) => !isByProduct(resultPathOf(path)) || path.startsWith('ray_results/'))
-  if (lost.length === 0) return undefined
-  const withResults = new Set(
-    folders.flatMap(({ paths }) => [...paths].filter((path) => !isByProduct(path)).flatMap(directoriesOf))
-  )
-  const directories = [...new Set(lost.map(({ directory }) => directory))]
-  const ofResults = directories.filter((each) => each.split('/')[0] === 'output' || withResults.has(resultPathOf(each)))
-  const named = (ofResults.length > 0 ? ofResults : directories).sort()
+/** The directories of these files, as the program knows them. Empty if there are none. */
+export function directoriesOf(missing: readonly MissingFile[]): string {
+  const named = [...new Set(missing.map(({ directory }) => directory))].sort()
   const more = named.length > MAX_NAMED ? ` and ${named.length - MAX_NAMED} more` : ''
-  return { where: named.slice(0, MAX_NAMED).map(shownDirectory).join(', ') + more, hasResults: ofResults.length > 0 }
-}
-
-/** The directories above a file. The top counts only for the files directly in it. */
-function directoriesOf(path: string): string[] {
-  const names = path.split('/').slice(0, -1)
-  return names.length === 0 ? [''] : names.map((_, at) => names.slice(0, at + 1).join('/'))
+  return named.slice(0, MAX_NAMED).map(shownDirectory).join(', ') + more
 }
 
 function shownDirectory(directory: string): string {

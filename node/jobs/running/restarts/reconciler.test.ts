@@ -68,9 +68,9 @@ const ROWS: Record<string, Row> = {
     other: { files: ['big'] },
     expected: { isComplete: true }
   },
-  'a backup lacked a download': {
-    lead: { files: ['model'], missing: missing('work/data/set') },
-    expected: { isComplete: true, dropped: ['lead'] }
+  'a backup lacked a hidden file, in a directory without other results': {
+    lead: { files: ['model'], missing: missing('work/.state/rows') },
+    expected: { isComplete: false, dropped: ['lead'] }
   },
   'a lost worker was adding results, of which one was made again': {
     lead: { files: ['out/2'] },
@@ -83,19 +83,19 @@ const ROWS: Record<string, Row> = {
     acceptsLoss: true,
     expected: { isComplete: true, dropped: ['lost'] }
   },
-  'a lost worker had finished its results': {
+  'a lost worker had results, and may have added more after its backup': {
     lead: { files: ['out/3'] },
     lost: { saved: WRITER.saved },
-    expected: { files: ['lead/out/3', 'lost/out/1', 'lost/out/2'], isComplete: true, dropped: ['lost'] }
+    expected: { files: ['lead/out/3', 'lost/out/1', 'lost/out/2'], isComplete: false, dropped: ['lost'] }
   },
   'a lost worker was adding results before its first backup': {
     lead: { files: ['out/3'] },
     lost: { saved: [], active: WRITER.active },
     expected: { isComplete: false, dropped: ['lost'] }
   },
-  'a lost worker had only downloaded a dataset, and written a log': {
+  'a lost worker had only the files that the lead has too': {
     lead: { files: ['data/set'] },
-    lost: { saved: ['work/data/set'], active: ['work/data/set', 'output/logs/worker.txt'] },
+    lost: { saved: ['work/data/set'], active: ['work/data/set'] },
     expected: { files: ['lead/data/set'], isComplete: true, dropped: ['lost'] }
   },
   'the lead has deleted the backup of a lost worker': {

@@ -12,7 +12,7 @@ import { withBackup } from '../../../files/storage/remote-backup.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import type { JobFiles, JobRecord, UnpackedOutput } from '../../../files/transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../../../files/transfer/output-folder.ts'
-import { findAppended, findNotRestored, findSurplus, judgeLoss, type Loss } from './findings.ts'
+import { directoriesOf, findAppended, findNotRestored, findSurplus } from './findings.ts'
 import { readResultFolder, removeFiles, type ResultFolder, sizeOfFiles } from './folder.ts'
 import { type LostWorker, lostWorkers, readWorkerBackup } from './lost-worker.ts'
 
@@ -93,14 +93,13 @@ export class Reconciler {
       replaced.push(recovery.replaced)
     }
 
-    const loss = judgeLoss(findNotRestored(folders), folders)
-    const reason = `files in ${loss?.where} were in no backup when the job restarted, and were not written again`
-    if (loss !== undefined && rows[0] !== undefined && !dropped.some((each) => each.reason === reason)) {
+    const lost = directoriesOf(findNotRestored(folders))
+    const reason = `files in ${lost} were in no backup when the job restarted, and were not written again`
+    if (lost !== '' && rows[0] !== undefined && !dropped.some((each) => each.reason === reason)) {
       const members = Object.values(job.gangs).flatMap((gang) => gang.members)
       const { peer, name } = members.find((each) => each.peer === job.loss?.peer) ?? rows[0]
       dropped.push({ peer, name, reason })
-      if (loss.hasResults && record.acceptsLoss !== true)
-        rows[0].reason = [rows[0].reason, reason].filter(Boolean).join('; ')
+      if (record.acceptsLoss !== true) rows[0].reason = [rows[0].reason, reason].filter(Boolean).join('; ')
     }
 
     const surplus = findSurplus(folders, replaced.flat())
@@ -125,15 +124,16 @@ export class Reconciler {
     const empty = { peer: worker.peer, name: worker.name, folder: '', sha256: '', sizeBytes: 0, missing: true }
     const unpack = async (objects: BackupObjects): Promise<Recovery> => {
       const backup = await readWorkerBackup(objects, job.attempt, worker, folders)
-      const loss = judgeLoss(backup.missing, folders)
+      const lost = directoriesOf(backup.missing)
       const sizeBytes = totalBytes(objects, backup.files.values())
       if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
       const missing = backup.files.size === 0
       const fill = async (partial: string): Promise<void> => await writeSavedFiles(objects, backup.files, partial)
       const name = outputFolderName(worker, [worker, ...record.unpacked])
       const { folder } = missing ? empty : await fillNewFolder(record.output, name, logNumberOf(record.logName), fill)
-      const row = { ...empty, folder, sizeBytes, missing, reason: lossText(!missing, loss) }
-      return { row, replaced: backup.replaced, lacksResults: loss?.hasResults === true }
+      const row = { ...empty, folder, sizeBytes, missing, reason: lossText(!missing, lost) }
+      // Nobody knows what a worker wrote after its last backup, so it counts that it wrote any file of its own.
+      return { row, replaced: backup.replaced, lacksResults: !missing || lost !== '' }
     }
     const signal = AbortSignal.any([stopping, AbortSignal.timeout(BACKUP_TIMEOUT_MS)])
     const holder = gangOf(job)?.head ?? self
@@ -163,8 +163,8 @@ export class Reconciler {
   }
 }
 
-function lossText(hasBackup: boolean, loss?: Loss): string {
+function lossText(hasBackup: boolean, lost: string): string {
   const backup = hasBackup ? ', and its files are those of its last backup' : ''
-  if (loss !== undefined) return `the job continued without it${backup}; its newest files in ${loss.where} are lost`
-  return `the job continued without it${backup || ', and any files that tasks wrote there are lost'}`
+  if (lost !== '') return `the job continued without it${backup}; its newest files in ${lost} are lost`
+  return `the job continued without it${hasBackup ? `${backup}; any newer ones` : ', and any files that tasks wrote there'} are lost`
 }

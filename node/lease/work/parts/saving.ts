@@ -191,7 +191,7 @@ export class LeaseSaving {
     const { members = [], driver, sync, addedIndex, isPerNode } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
-    const { leavesRayResults, projectPath, returnsOutside, isStrict: _, ...folders } = resultFolders() ?? {}
+    const { leavesRayResults, projectPath, returnsOutside, ...folders } = resultFolders() ?? {}
     const member = {
       attempt,
       number: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
