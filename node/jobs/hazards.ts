@@ -56,6 +56,12 @@ export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['haz
       : `rows may repeat in ${path}: several providers appended to their copies of it after a restart. Give each its own file`
     hazards.push({ code: 'repeated-rows', kind: 'wrong', path, warning })
   }
+  for (const { path: reported, isHarmless } of record?.torn ?? []) {
+    const path = printable(reported)
+    const warning = `${path} may be incomplete: it was restored while it was being written, and was not written again`
+    const advice = '. Delete it and run again. To avoid this, write to a temporary name and then rename the file'
+    hazards.push({ code: 'torn-file', path, warning, ...(!isHarmless && { kind: 'wrong', warning: warning + advice }) })
+  }
   const ends = gangOf(job)?.members.map(({ peer }) => job.ends[endKey(job.attempt, peer)]?.end) ?? []
   // A program that failed or was stopped may not have come so far.
   const hasSucceeded = job.outcome?.cause === EndCause.succeeded

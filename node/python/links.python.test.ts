@@ -10,7 +10,7 @@ from _swarm_saving.member import Member
 from _swarm_saving.uploads import Uploads
 from _swarm_slurm import sync
 uploads = Uploads(Member(1, 0, True, 1, 0))
-uploads.put("latest", Mock(marks={"latest": Mock(mtime_ns=0)}, links={"latest": os.readlink("latest")}), None, "")
+uploads.put("latest", Mock(marks={"latest": Mock(mtime_ns=0)}, links={"latest": os.readlink("latest")}), None, False)
 print(json.dumps([uploads.entries["latest"], sync.stamp("latest")]))`
 
 const RECEIVE = `import json, os
@@ -18,7 +18,7 @@ from _swarm_saving.restore import restore
 from _swarm_slurm import sync
 from unittest.mock import Mock
 entry, stamp = json.loads(input())
-restore({"restored": entry}, {}, os.path.abspath, ())
+restore({"restored": entry}, {}, os.path.abspath, False)
 sync.receive_changes(Mock(recv=[None, ("synced", None, stamp)].pop), ".", {})
 assert sync.stamp("synced") == stamp`
 

@@ -20,6 +20,8 @@ const SavedFile = z.object({
   /** In nanoseconds. */
   mtime: z.number().optional(),
   mode: Count.optional(),
+  /** Set if the file was still being written: `lines` for text that ends with a whole line, or else `torn`. */
+  open: z.string().optional(),
   key: z.string().optional(),
   parts: z.array(z.tuple([z.string(), Count, Count])).optional()
 })
@@ -92,7 +94,7 @@ export function isWritable(path: string, { key, parts }: SavedFile): boolean {
   return (key ?? parts) !== undefined && pathProblem(path) === undefined
 }
 
-/** False if the file has given up its room to a checkpoint. */
+/** False if the file has gone, as older checkpoints did in release 0.8.0 when room was short. */
 export function isStored(objects: BackupObjects, { key, parts = [] }: SavedFile): boolean {
   return [key ?? [], parts.map(([each]) => each)].flat().every((each) => objects.sizeOf(each) !== undefined)
 }

@@ -80,6 +80,13 @@ export type LogPart = z.infer<typeof LogPartSchema>
 /** The upload of a result to a bucket. */
 export type ResultUpload = z.infer<typeof ResultUploadSchema>
 
+/** A file that was restored half written, and was not written again. */
+export interface TornFile {
+  path: string
+  /** Set for a log, and for text that ends with a whole line. */
+  isHarmless: boolean
+}
+
 /** The data stored for a job in addition to the protocol's journal. */
 export interface JobRecord {
   job: JobId
@@ -166,6 +173,7 @@ export interface JobRecord {
   localPaths?: { project: string; home: string }
   /** Where rows of an earlier attempt may repeat: Ray Data's directories, which end in `/`, and files. */
   appendedTo?: string[]
+  torn?: TornFile[]
   /**
    * Set if several members work together, so that their results are compared. `usesOutput` is a guess whether the
    * program writes to `$SWARM_OUTPUT`.

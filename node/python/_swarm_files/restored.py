@@ -24,10 +24,11 @@ _BLOCK_BYTES = 1 << 20
 _RAY_DATA_FILE = re.compile(r"_[0-9a-f]{32}_\d{6}[^/]*$")
 
 
-def record(folder: str, files: list[File], missing: list[Missing], has_others: bool) -> None:
+def record(folder: str, files: list[File], missing: list[Missing], torn: dict[str, str], has_others: bool) -> None:
+    """`torn` has the versions that were still open in their backup, with their `open`."""
     place = os.path.join(folder, _RECORD)
     with open(f"{place}.new", "w") as out:
-        json.dump([files, missing, has_others], out)
+        json.dump([files, missing, torn, has_others], out)
     os.replace(f"{place}.new", place)
 
 
@@ -36,9 +37,10 @@ class Restored:
         """Call this before packing, which may change files."""
         try:
             with open(os.path.join(folder, _RECORD)) as source:
-                files, missing, has_others = json.load(source)
+                files, missing, torn, has_others = json.load(source)
         except (OSError, ValueError):
-            files, missing, has_others = [], [], False
+            files, missing, torn, has_others = [], [], {}, False
+        self._torn = torn
         self._is_compared = has_others and bool(files or missing)
         self._missing = [
             {"path": path, "directory": directory} for path, directory, place in missing if not os.path.lexists(place)
@@ -62,7 +64,8 @@ class Restored:
 
     def note(self) -> bytes:
         """Empty if the requester has nothing to do."""
-        if not (self._is_compared or self._missing or any(map(_RAY_DATA_FILE.search, self._unchanged))):
+        torn = {version: self._torn[version] for version in self._unchanged.values() if version in self._torn}
+        if not (self._is_compared or self._missing or torn or any(map(_RAY_DATA_FILE.search, self._unchanged))):
             return b""
         return json.dumps(
             {
@@ -70,6 +73,7 @@ class Restored:
                 "replaced": self._replaced,
                 "appended": self._appended,
                 "missing": self._missing,
+                "torn": torn,
             }
         ).encode()
 

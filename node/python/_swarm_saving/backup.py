@@ -9,8 +9,8 @@ import time
 from typing import Any, Callable
 
 from _swarm_files import restored
-from _swarm_saving import index, separate
-from _swarm_saving.groups import family_of, group_of, is_log, is_rng_state, may_be_checkpoint, top_of, without_numbers
+from _swarm_saving import index, room, separate
+from _swarm_saving.groups import family_of, group_of, is_rng_state, top_of
 from _swarm_saving.headway import Headway
 from _swarm_saving.history import File
 from _swarm_saving.index import FIRST_ADDED, Entry, MemberList, version_of
@@ -18,13 +18,10 @@ from _swarm_saving.member import Member
 from _swarm_saving.merge import any_beside, inheritance
 from _swarm_saving.places import Folder, Mark, Places, Scan
 from _swarm_saving.restore import describe, remove, restore
-from _swarm_saving.room import Room, whole_of
 from _swarm_saving.snapshot import Snapshot
 from _swarm_saving.uploads import Uploads
 from swarm import storage
 
-# A backup names at most so many of the files that it leaves out of each top-level directory.
-_MAX_LEFT_OUT = 1000
 _MAX_OBSOLETE = 200
 # Until then, a member that has saved nothing may only have started later. Most programs save on one member only.
 _SLOW_START_S = 120
@@ -36,7 +33,6 @@ class Backup:
     def __init__(self, member: Member, places: Places, warn: Callable[[str], None]) -> None:
         self._member, self._places, self._warn = member, places, warn
         self.uploads = Uploads(member)
-        self._room = Room(member, self.uploads)
         self.listed = self._inherited = MemberList(member.is_lead, {})
         self.restored = Scan({}, [])
         # How many members saved what was restored.
@@ -66,11 +62,8 @@ class Backup:
         for path in filter(places.is_here, inherited.deleted):
             remove(places.place_of(path))
         folders = {path: Folder(*folder) for path, folder in inherited.folders.items() if places.is_here(path)}
-        # The lead of a running attempt deletes objects as it goes. Older checkpoints may have given up their room.
-        is_added = self._member.number >= FIRST_ADDED
-        marks = restore(wanted, folders, places.place_of, wanted if is_added else self._room.older_checkpoints(wanted))
-        if not is_added:
-            inherited.left_out.update(_sample(wanted.keys() - marks.keys()))
+        # The lead of a running attempt deletes objects as it goes.
+        marks = restore(wanted, folders, places.place_of, may_lack=self._member.number >= FIRST_ADDED)
         here = {path: wanted[path] for path in marks}
         self.listed = self._inherited = inherited
         self.restored = places.scan()._replace(marks=marks)
@@ -94,68 +87,63 @@ class Backup:
             for path, mark in self.restored.marks.items()
         ]
         missing = [
-            (
-                path,
-                whole_of(path) or top_of(path),
-                places.place_of(path) if places.is_here(path) and not is_lasting else "",
-            )
+            (path, top_of(path), places.place_of(path) if places.is_here(path) and not is_lasting else "")
             for path, is_lasting in inherited.left_out.items()
         ]
-        restored.record(places.scratch, files, missing, self._member.size > 1 or bool(self._member.peer))
+        torn = {self._version_of(path): kind for path in self.restored.marks if (kind := inherited.files[path].get("open"))}
+        restored.record(places.scratch, files, missing, torn, self._member.size > 1 or bool(self._member.peer))
 
     def note_written(self, marks: dict[str, Mark]) -> None:
-        """A file that the last backup lacked is not missing once it is written again, or would have been deleted."""
+        """A file that the last backup lacked is not missing once it is written again, or its directory is emptied."""
         left_out = self._inherited.left_out
         if not left_out:
             return
         gone = self.restored.marks.keys() - marks.keys()
-        rotated = {without_numbers(path) for path in gone if may_be_checkpoint(path)}
         emptied = set(map(any_beside, gone)) - set(map(any_beside, self.restored.marks.keys() - gone))
         self._inherited.left_out = {
             path: is_lasting
             for path, is_lasting in left_out.items()
-            if path not in emptied and (is_lasting or not (path in marks or without_numbers(path) in rotated))
+            if path not in emptied and (is_lasting or path not in marks)
         }
         if self._inherited.left_out != left_out:
             self._record()
 
     def obsolete(self, marks: dict[str, Mark]) -> list[str]:
-        """The largest restored versions that this member has replaced, or has no room for. Copies must not keep them stored."""
-        paths = [
-            path
-            for path, mark in self.restored.marks.items()
-            if marks.get(path) != mark or path in self.listed.left_out
-        ]
+        """The largest restored versions that this member has replaced. Copies must not keep them stored."""
+        paths = [path for path, mark in self.restored.marks.items() if marks.get(path) != mark]
         largest = heapq.nlargest(_MAX_OBSOLETE, paths, key=lambda path: self.restored.marks[path].size)
         return [self._version_of(path) for path in largest] if self._member.peer else []
 
     def _version_of(self, path: str) -> str:
         return version_of(path, self._inherited.files[path])
 
-    def store(self, snapshot: Snapshot, scan: Scan, written: dict[str, File]) -> MemberList:
+    def store(self, snapshot: Snapshot, scan: Scan, written: dict[str, File], open_files: dict[str, str]) -> MemberList:
         """Uploads the files. They count once the list is committed."""
         member, inherited, marks = self._member, self._inherited, dict(snapshot.marks)
+        open_files = dict(open_files)
         replaced = []
         for path, mark in self.restored.marks.items():
             if marks.get(path) != mark:
                 replaced.append(self._version_of(path))
-            elif self._version_of(path) in self.obsolete_versions and path not in self.listed.left_out:
+            elif self._version_of(path) in self.obsolete_versions:
                 del marks[path]
+            elif "open" in inherited.files[path]:
+                open_files[path] = inherited.files[path]["open"]
         self.uploads.refresh(self._needed)
         try:
-            files = self._room.fill(snapshot, marks, self.listed.files)
+            files = room.fill(member, self.uploads, snapshot, marks)
         finally:
             self.uploads.keep_only(marks)
-        self.uploads.keep_only(files)
-        for path, entry in files.items():
-            entry.pop("twin", None)
-            if scan.twins and path in scan.twins:
-                entry["twin"] = scan.twins[path]
-        left_out = {**_sample(marks.keys() - files.keys()), **inherited.left_out}
+        for key, values in ("twin", scan.twins or {}), ("open", open_files):
+            for path, entry in files.items():
+                entry.pop(key, None)
+                if path in values:
+                    entry[key] = values[path]
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
-        listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders=dict(scan.folders or {}))
+        left_out, folders = dict(inherited.left_out), scan.folders or {}
+        listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders={**folders})
         self._needed |= listed.keys()
         # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.
         self._is_settled = True
@@ -243,11 +231,3 @@ class Backup:
             for key in index.sizes_below(folder).keys() - named:
                 if int(key.split("/")[1].split("-")[0]) < attempt:
                     storage.remove(key)
-
-
-def _sample(left_out: set[str]) -> dict[str, bool]:
-    tops: dict[str, list[str]] = {}
-    for path in sorted(left_out):
-        if not is_log(path):
-            tops.setdefault(top_of(path), []).append(path)
-    return {path: False for paths in tops.values() for path in paths[:: 1 + len(paths) // _MAX_LEFT_OUT]}

@@ -1,4 +1,4 @@
-"""What the names of files suggest. This chooses the moment of a backup, and what goes first when room is short."""
+"""What the names of files suggest. This chooses the moment of a backup."""
 
 from __future__ import annotations
 
@@ -55,10 +55,6 @@ def shape_of(path: str) -> str:
     area, *folders, name = path.split("/")
     top = [without_numbers(folders[0])] if folders else []
     return "/".join([area, *top, *"*" * len(folders[1:]), "*" + without_numbers(os.path.splitext(name)[1])])
-
-
-def stem_of(path: str) -> str:
-    return path.rpartition("/")[2].partition(".")[0]
 
 
 def top_of(path: str) -> str:

@@ -1,36 +1,20 @@
-"""Follows how a program has written its files, from one scan to the next."""
+"""Follows how a program writes its files, from one scan to the next. The first scan may come long after its start."""
 
 from __future__ import annotations
 
-import os
 import time
-from collections import Counter, deque
+from collections import deque
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
-from _swarm_saving.groups import is_log, is_rng_state, shape_of, stem_of, without_numbers
+from _swarm_saving.groups import is_log, is_rng_state, shape_of
 from _swarm_saving.places import Mark, Scan
 from _swarm_saving.writers import Writer
 
-# So many files of one shape are the outputs of a loop, whatever their names.
-_LOOP_FILES = 8
-_MAX_WRITES = 16
 # The rests between writes are remembered for this long, and are known after the second time.
 _RESTS_KEPT_S, _RESTS_KNOWN_S = 20, 2
 # A worker is still adding files for this long after its last one, or for twice its longest break.
 _ACTIVE_S = 30
 _MAX_ACTIVE = 100
-# Instead of a shape, writes to logs and to existing files have these.
-LOG, REWRITE = "log", "rewrite"
-
-
-class Write(NamedTuple):
-    """The latest write to the files of one series."""
-
-    at_ns: int
-    shape: str
-    series: str
-    stem: str = ""
 
 
 @dataclass
@@ -39,8 +23,6 @@ class File:
 
     mark: Mark
     shape: str
-    pattern: str
-    stem: str
     is_log: bool
     # When this version was first seen.
     seen_at: float
@@ -49,10 +31,8 @@ class File:
     was_closed: bool = False
     # Whether it is worth saving at any length, as a file that is appended to.
     is_stream: bool = False
-    has_grown: bool = False
     writer: Writer | None = None
     opened_at: float = 0
-    opened_ns: int = 0
     # The processes that were last seen to write it.
     pids: set[str] = field(default_factory=set)
 
@@ -64,40 +44,27 @@ class File:
 class History:
     def __init__(self, restored: Scan) -> None:
         self.files: dict[str, File] = {}
-        self._restored = self._last = restored
-        self._shapes: Counter[str] = Counter()
-        self._deletion = Write(0, REWRITE, REWRITE)
+        self._restored = self.scan = restored
         # For each shape: how long its files had been at rest at each recent scan.
         self._rests: dict[str, deque[tuple[float, float]]] = {}
 
     def note(self, now: float, scan: Scan, writers: dict[str, Writer]) -> None:
-        # A program may record its progress by deleting an input.
-        gone = self._last.marks.keys() - scan.marks.keys()
-        if scan.deleted != self._last.deleted or any(
-            path not in self.files or self.files[path].was_closed for path in gone
-        ):
-            self._deletion = self._deletion._replace(at_ns=time.time_ns())
-        self._last = scan
+        self.scan = scan
         written = {path: mark for path, mark in scan.marks.items() if mark != self._restored.marks.get(path)}
         self.files = {path: self._follow(now, path, mark, writers.get(path)) for path, mark in written.items()}
-        self._shapes = Counter(file.shape for file in self.files.values())
         self._note_rests(now)
 
     def _follow(self, now: float, path: str, mark: Mark, writer: Writer | None) -> File:
-        restored = self._restored.marks.get(path)
-        file = self.files.get(path) or File(
-            mark, shape_of(path), without_numbers(path), stem_of(path), is_log(path), now, bool(restored)
-        )
+        file = self.files.get(path) or File(mark, shape_of(path), is_log(path), now, path in self._restored.marks)
         if mark != file.mark:
             file.is_rewritten |= file.was_closed
-            file.has_grown = mark.size > file.mark.size and (file.is_stream or file.is_rewritten)
             file.mark, file.seen_at = mark, now
             if file.writer is None:
                 file.pids, file.is_stream = set(), False
         if writer is not None:
             if file.writer is None:
-                file.opened_at, file.opened_ns = now, time.time_ns()
-            file.is_stream |= writer.is_database or bool(writer.flags & os.O_APPEND)
+                file.opened_at = now
+            file.is_stream |= writer.is_stream
             file.pids = writer.pids
         file.is_stream |= file.is_log
         file.was_closed |= writer is None
@@ -111,7 +78,7 @@ class History:
             if file.writer is None and not file.is_stream:
                 rest_s = max((now_ns - file.mark.ctime_ns) / 1e9, now - file.seen_at)
                 rests[file.shape] = min(rest_s, rests.get(file.shape, rest_s))
-        self._rests = {shape: self._rests.get(shape, deque()) for shape in self._shapes}
+        self._rests = {shape: self._rests.get(shape, deque()) for shape in {file.shape for file in self.files.values()}}
         for shape, rest_s in rests.items():
             samples = self._rests[shape]
             samples.append((now, rest_s))
@@ -124,23 +91,9 @@ class History:
         is_known = samples[-1][0] - samples[0][0] >= _RESTS_KNOWN_S
         return samples[-1][1], max(rest_s for _, rest_s in samples) if is_known else float("inf")
 
-    def series_of(self, file: File) -> str:
-        return file.shape if self._shapes[file.shape] >= _LOOP_FILES else file.pattern
-
-    def write_of(self, file: File) -> Write:
-        if file.is_log or (file.writer is not None and file.writer.is_printed):
-            return Write(file.mark.ctime_ns, LOG, LOG)
-        if file.is_rewritten or (file.is_stream and file.writer is not None):
-            return Write(file.mark.ctime_ns, REWRITE, REWRITE)
-        return Write(file.mark.ctime_ns, file.shape, self.series_of(file), file.stem)
-
-    def latest_writes(self) -> list[Write]:
-        writes = [self._deletion, *(self.write_of(file) for file in self.files.values() if not file.is_unfinished)]
-        return sorted({write.series: write for write in sorted(writes) if write.at_ns}.values())[-_MAX_WRITES:]
-
     def is_blank(self) -> bool:
         """Whether this attempt has written nothing here that a restart needs, like most ranks of a training."""
-        has_deleted = self._last.deleted != self._restored.deleted
+        has_deleted = self.scan.deleted != self._restored.deleted
         return not has_deleted and all(file.is_log or is_rng_state(path) for path, file in self.files.items())
 
     def activity(self, saved: dict[str, Mark]) -> dict[str, bool]:
@@ -153,7 +106,7 @@ class History:
         for files in by_shape.values():
             times = sorted(at for at, _ in files)
             longest_break_s = max((later - at for at, later in zip(times, times[1:])), default=0)
-            changing = [path for _, path in files if self.write_of(self.files[path]).shape == REWRITE]
+            changing = [path for _, path in files if self.files[path].is_rewritten or self.files[path].writer]
             is_open = any(self.files[path].writer for path in changing)
             is_unsaved = any(self.files[path].mark != saved.get(path) for _, path in files)
             if is_open or is_unsaved or time.time() - times[-1] <= max(_ACTIVE_S, 2 * longest_break_s):

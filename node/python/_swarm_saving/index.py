@@ -12,12 +12,13 @@ import json
 from dataclasses import dataclass, field
 from typing import Any
 
-from _swarm_files import ray_results
 from swarm import storage
 
 # A file: `by` (attempt and member), `size` and `mtime`, and a `link` or else `mode`, `crc`, and a `key` or `parts`.
-# Hard links to one file have the same `twin`.
+# Hard links to one file have the same `twin`. A file that was still being written has `open`.
 Entry = dict[str, Any]
+# The values of `open`: text that ends with a whole line, and anything else.
+LINES, TORN = "lines", "torn"
 # The key of an object, an offset in it, and a number of bytes.
 Part = tuple[str, int, int]
 
@@ -62,10 +63,6 @@ def parts_of(entry: Entry) -> list[Part]:
 def version_of(path: str, entry: Entry) -> str:
     attempt, member = entry["by"]
     return f"{attempt}-{member}:{path}"
-
-
-def is_experiment(path: str) -> bool:
-    return path.startswith(f"{ray_results.NAME}/")
 
 
 def encode(listed: MemberList) -> bytes:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from _swarm_saving import index, separate
-from _swarm_saving.groups import group_of, is_checkpoint, is_log, may_be_checkpoint
+from _swarm_saving.groups import group_of, is_log, may_be_checkpoint, without_numbers
 from _swarm_saving.index import FIRST_ADDED, Entry, Lists, MemberList, version_of
 from _swarm_saving.member import Member
+from _swarm_saving.places import parent_of
 
 # Has the versions of files that belong to no member any more.
 _EARLIER_RANKS = "output/earlier-ranks"
@@ -19,7 +20,9 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
         return MemberList(False, earlier, deleted=lead.deleted, left_out=lead.left_out, folders=lead.folders), 0
     attempt, lists = index.read_lists(1, member.attempt - 1)
     versions = _versions(attempt, lists)
-    files = {name: entry for path, held in versions.items() for name, entry in _share_of(member, path, held).items()}
+    foreign = _of_other_ranks(member, lists, versions) if member.is_per_node and member.number in lists else set()
+    shares = (_share_of(member, path, held) for path, held in versions.items() if path not in foreign)
+    files = {name: entry for share in shares for name, entry in share.items()}
     missing = sorted(item for each in lists.values() for item in each.left_out.items())
     left_out = {path: is_lasting for path, is_lasting in missing if is_lasting or path not in versions}
     for lost in (other["member"] for each in lists.values() for other in each.others if other.get("lost")):
@@ -29,7 +32,7 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
                 left_out[any_beside(path)] = True
     deleted = sorted({path for each in lists.values() for path in each.deleted})
     # Of several members' times, the newest comes last.
-    folders = dict(sorted(item for each in lists.values() for item in each.folders.items()))
+    folders = dict(sorted(item for each in lists.values() for item in each.folders.items() if item[0] not in foreign))
     return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out, folders=folders), len(lists)
 
 
@@ -62,6 +65,25 @@ def _versions(attempt: int, lists: Lists) -> dict[str, dict[int, Entry]]:
     return {path: held for path, held in versions.items() if group_of(path) not in torn}
 
 
+def _of_other_ranks(member: Member, lists: Lists, versions: dict[str, dict[int, Entry]]) -> set[str]:
+    """Where several ranks wrote the same names, each keeps its own state, and must not take another's for it."""
+    same = [path for path, held in versions.items() if len({each["by"][1] for each in held.values()}) > 1]
+    folders, patterns = {parent_of(path) for path in same if not is_log(path)}, set(map(without_numbers, same))
+    foreign = {
+        path
+        for path, held in versions.items()
+        if parent_of(path) in folders and member.number not in held and max(held) < member.size
+        # All ranks load the checkpoint that only one of them saves.
+        if without_numbers(path) in patterns or not may_be_checkpoint(path)
+    }
+    # Empty directories serve as markers too.
+    empty = {number: {path for path, (_, _, is_empty) in each.folders.items() if is_empty} for number, each in lists.items()}
+    own = empty.pop(member.number)
+    others = {path for paths in empty.values() for path in paths}
+    folders = set(map(parent_of, own & others))
+    return foreign | {path for path in others - lists[member.number].folders.keys() if parent_of(path) in folders}
+
+
 def _share_of(member: Member, path: str, held: dict[int, Entry]) -> dict[str, Entry]:
     """Each rank gets its own version of a file. The lead also gets those whose ranks are gone, under other names."""
     first = next(iter(held.values()))
@@ -72,7 +94,7 @@ def _share_of(member: Member, path: str, held: dict[int, Entry]) -> dict[str, En
     is_needed = member.is_per_node or may_be_checkpoint(path)
     own = held.get(member.number, first if is_needed else None)
     share = {} if own is None else {path: own}
-    if member.is_lead and not is_log(path) and not is_checkpoint(group_of(path)):
+    if member.is_lead:
         taken = [*share.values(), *(entry for number, entry in held.items() if number < member.size)]
         for content in contents.keys() - set(map(_content_of, taken)):
             attempt, number = contents[content]["by"]

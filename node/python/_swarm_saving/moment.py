@@ -1,8 +1,4 @@
-"""Chooses the moment of a backup. Any moment is as good as `kill -9`; these heuristics avoid a half-written checkpoint.
-
-They leave out only a file that is still open from its first write, and only if no progress was saved since it was
-opened. That equals a moment at which its writer had not begun.
-"""
+"""Chooses the moment of a backup. Any moment is as good as `kill -9`; these heuristics avoid half-written files."""
 
 from __future__ import annotations
 
@@ -12,23 +8,23 @@ import os
 import time
 from collections import defaultdict
 from collections.abc import Collection, Iterator
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
-from _swarm_saving.groups import group_of, is_checkpoint, is_weights, may_be_checkpoint
-from _swarm_saving.history import LOG, File, History, Write
-from _swarm_saving.places import Mark, shown
+from _swarm_saving.groups import family_of, group_of, is_checkpoint, is_weights, may_be_checkpoint
+from _swarm_saving.history import File, History
+from _swarm_saving.index import LINES, TORN
+from _swarm_saving.places import Mark, Places, Scan, shown
+from _swarm_saving.rewind import Rewind
 from _swarm_saving.shards import Shards
-from _swarm_saving.writers import birth_ns
+from _swarm_saving.writers import birth_ns, ends_with_line
 
 # How long a backup waits for an obstacle to pass, before it is taken all the same.
-BRIEFLY, LONG, FOREVER = 4.0, 60.0, math.inf
+BRIEFLY, LONG, VERY_LONG, FOREVER = 4.0, 60.0, 600.0, math.inf
 _URGENTLY = 1.5
 # A program closes one file of a checkpoint before it opens the next.
 _CALM_S = 0.5
 # The node reports within this time that a signal has killed the program.
 _CALM_AT_STOP_S = 1.0
-# A file that has been open for this long is not just being replaced.
-_KEPT_OPEN_S = 2.0
 # Versions of a checkpoint differ a little in size.
 _WHOLE = 0.99
 
@@ -54,52 +50,80 @@ class Obstacle(NamedTuple):
 
 class Verdict(NamedTuple):
     obstacle: Obstacle | None
-    # The files that the backup does without.
-    unfinished: set[str]
+    # The files that the backup does without, and those of their directories that it has.
+    left_out: set[str]
+    folders: set[str]
+    # The files that it has although they are open, as `LINES` or `TORN`.
+    open_files: dict[str, str]
 
 
 class Moments:
-    def __init__(self, history: History, shards: Shards, place_of: Callable[[str], str]) -> None:
+    def __init__(self, history: History, shards: Shards, places: Places) -> None:
         self.phase = Phase.RUNNING
-        self._history, self._shards, self._place_of = history, shards, place_of
+        self._history, self._shards, self._places = history, shards, places
         # How long the next backup has waited, by the patience of its obstacles.
         self._waited_s: defaultdict[float, float] = defaultdict(float)
         self._judged_at: float | None = None
         # The shapes of outputs that take a while to write. A stop may close them half written.
         self._slow_shapes: set[str] = set()
+        self.saved_open: set[str] = set()
 
-    def report(self, changed: Collection[str]) -> Report:
+    def report(self, saved: Scan, changed: Collection[str]) -> Report:
         """What the other members need to know. It has ages instead of times, since their clocks differ."""
-        now_ns = time.time_ns()
-        writes = [write._replace(at_ns=write.at_ns - now_ns) for write in self._history.latest_writes()]
-        return {"writes": writes, "checkpoints": self._shards.report(self._history.files, changed)}
+        self._rewind = Rewind(self._places, self._history, saved)
+        return {
+            "quiet_ns": time.time_ns() - self._rewind.last_change_ns,
+            "checkpoints": self._shards.report(self._history.files, changed),
+        }
 
-    def judge(self, now: float, saved: dict[str, Mark], own: Report, others: list[Report], is_urgent: bool) -> Verdict:
-        changed = {path: file for path, file in self._history.files.items() if file.mark != saved.get(path)}
-        now_ns = time.time_ns()
-        writes = self._history.latest_writes()
-        writes += [Write(now_ns + at_ns, *rest) for report in others for at_ns, *rest in report["writes"]]
-        unfinished: set[str] = set()
+    def has_finished_files(self) -> bool:
+        """Whether a file that the last backup has as open is closed now."""
+        return not all(self._is_open(path) for path in self.saved_open & self._history.files.keys())
+
+    def judge(self, now: float, saved: Scan, own: Report, others: list[Report], is_urgent: bool) -> Verdict:
+        files = self._history.files
+        changed = {path: file for path, file in files.items() if file.mark != saved.marks.get(path)}
+        kinds = {
+            path: LINES if ends_with_line(self._places.place_of(path), file.mark.size) else TORN
+            for path, file in files.items()
+            if (path in changed or path in self.saved_open) and self._is_open(path)
+        }
+        unfinished = [path for path in kinds if path in changed and not files[path].is_stream]
+        young = {path for path in unfinished if self._open_s(now, path) < LONG}
+        # A file that stays open for long may be all the progress that there is.
+        new = [
+            path
+            for path in unfinished
+            if not (path in saved.marks or files[path].is_rewritten)
+            and (path in young or (kinds[path] == TORN and self._open_s(now, path) < VERY_LONG))
+        ]
+        if self.phase == Phase.RUNNING:
+            self._slow_shapes.update(files[path].shape for path in new if not may_be_checkpoint(path))
+        elsewhere_ns = max((time.time_ns() - report["quiet_ns"] for report in others), default=0)
+        left_out, folders = self._rewind.without(new, elsewhere_ns)
         begun = self._shards.begun([each["checkpoints"] for each in (own, *others)], self.phase == Phase.EXITED)
+        begun += filter(family_of, self._history.scan.empty_folders - saved.empty_folders)
+        risky = {path for path in young - left_out if kinds[path] == TORN or files[path].was_closed}
         obstacles = [
-            *self._first_writes(now, changed, writes, unfinished),
-            *self._rewrites(now, changed, writes),
-            *self._closed_files({path: file for path, file in changed.items() if path not in unfinished}, saved),
+            *(_open(path, path in left_out, path in risky) for path in unfinished),
+            *self._closed_files({path: file for path, file in changed.items() if path not in left_out}, saved.marks),
             *(Obstacle(LONG, f"{shown(group)} is incomplete") for group in begun),
         ]
         if self.phase == Phase.SIGNALED and changed:
             obstacles.append(Obstacle(FOREVER, "the program has had SIGTERM"))
-        return Verdict(self._unless_outwaited(now, obstacles, is_urgent), unfinished)
+        open_files = {path: kind for path, kind in kinds.items() if path not in left_out}
+        return Verdict(self._unless_outwaited(now, obstacles, is_urgent), left_out, folders, open_files)
 
     def end_wait(self) -> None:
         self._waited_s.clear()
         self._judged_at = None
 
-    def accept(self, unfinished: set[str]) -> None:
-        """Called for a moment that is saved. An open file that is in one backup must be in all later ones."""
+    def accept(self, verdict: Verdict) -> None:
+        """Called for a moment that is saved. No later one waits for a file that was open in it."""
         self._shards.accept()
-        for path, file in self._history.files.items():
-            file.is_stream |= file.writer is not None and path not in unfinished
+        self.saved_open = set(verdict.open_files)
+        for path in self.saved_open:
+            self._history.files[path].is_stream = True
 
     def _unless_outwaited(self, now: float, obstacles: list[Obstacle], is_urgent: bool) -> Obstacle | None:
         since, self._judged_at = self._judged_at, now
@@ -111,59 +135,18 @@ class Moments:
         patience_s = _URGENTLY if is_urgent and worst.patience_s == BRIEFLY else worst.patience_s
         return worst if self._waited_s[worst.patience_s] < patience_s else None
 
-    def _first_writes(
-        self, now: float, changed: dict[str, File], writes: list[Write], unfinished: set[str]
-    ) -> Iterator[Obstacle]:
-        """Adds each such file either to `unfinished`, or to `writes`, since it may be the progress of a younger one."""
-        history = self._history
-        births = [
-            (file.writer.born_ns if file.writer else birth_ns(self._place_of(path)), path)
-            for path, file in changed.items()
-            if not file.is_rewritten and (file.is_unfinished or self._may_be_cut_off(file))
-        ]
-        closed = (
-            {(history.series_of(each), each.stem) for each in history.files.values() if each.was_closed}
-            if births
-            else set()
-        )
-        loops = {series for series, _ in closed}
-        for born_ns, path in sorted(births):
-            file, series = changed[path], history.series_of(changed[path])
-            # The other outputs of its loop are no progress, and neither is `7.json` beside `7.wav`.
-            later = {
-                write.shape
-                for write in writes
-                if write.at_ns >= born_ns
-                and write.series != series
-                and (write.stem == file.stem or (series, write.stem) not in closed)
-            }
-            if self.phase == Phase.RUNNING and not may_be_checkpoint(path):
-                self._slow_shapes.add(file.shape)
-            if later - {LOG, file.shape} and not is_weights(path):
-                writes.append(history.write_of(file))
-                if may_be_checkpoint(path):
-                    yield _open(LONG, path)
-                elif series in loops or now - file.opened_at < _KEPT_OPEN_S:
-                    yield _open(BRIEFLY, path)
-            else:
-                unfinished.add(path)
-                yield _open(_patience_for_unfinished(path, series in loops, later), path)
+    def _is_open(self, path: str) -> bool:
+        """A file that the program's stop may have cut off counts as open."""
+        file = self._history.files[path]
+        if file.writer is not None:
+            return not file.writer.is_always_whole
+        is_slow = file.shape in self._slow_shapes and not file.is_rewritten
+        return self.phase not in (Phase.RUNNING, Phase.EXITED) and (is_slow or path in self.saved_open)
 
-    def _may_be_cut_off(self, file: File) -> bool:
-        return (
-            self.phase not in (Phase.RUNNING, Phase.EXITED) and file.shape in self._slow_shapes and not file.is_stream
-        )
-
-    def _rewrites(self, now: float, changed: dict[str, File], writes: list[Write]) -> Iterator[Obstacle]:
-        """An existing file that is open again counts only if the program keeps it open, and goes on."""
-        for path, file in changed.items():
-            if file.is_rewritten and file.is_unfinished:
-                has_progress = any(write.at_ns >= file.opened_ns and write.shape != LOG for write in writes)
-                is_kept_open = now - file.opened_at >= (
-                    LONG if file.was_closed or may_be_checkpoint(path) else _KEPT_OPEN_S
-                )
-                if is_weights(path) or not (has_progress and is_kept_open):
-                    yield _open(FOREVER, path)
+    def _open_s(self, now: float, path: str) -> float:
+        file = self._history.files[path]
+        age_s = 0 if file.is_rewritten else time.time() - birth_ns(self._places.place_of(path)) / 1e9
+        return max(age_s, now - file.opened_at if file.writer else 0)
 
     def _closed_files(self, changed: dict[str, File], saved: dict[str, Mark]) -> Iterator[Obstacle]:
         closed = {path: file for path, file in changed.items() if file.writer is None and not file.is_stream}
@@ -189,16 +172,11 @@ class Moments:
                 yield Obstacle(patience_s, f"{shown(path)} may be incomplete")
 
 
-def _patience_for_unfinished(path: str, is_in_loop: bool, later_shapes: set[str]) -> float:
-    if is_checkpoint(group_of(path)):
-        return FOREVER
-    if is_weights(path):
-        return LONG if is_in_loop else FOREVER
-    # It is unknown whether those writes were progress.
-    if later_shapes - ({LOG} if is_in_loop else set()):
-        return FOREVER
-    return LONG if may_be_checkpoint(path) else BRIEFLY
-
-
-def _open(patience_s: float, path: str) -> Obstacle:
+def _open(path: str, is_left_out: bool, is_risky: bool) -> Obstacle:
+    if is_checkpoint(group_of(path)) or (is_weights(path) and not is_left_out):
+        patience_s = VERY_LONG
+    elif may_be_checkpoint(path) or is_risky:
+        patience_s = LONG
+    else:
+        patience_s = BRIEFLY
     return Obstacle(patience_s, f"{shown(path)} is open for writing")

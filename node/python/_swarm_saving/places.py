@@ -5,13 +5,12 @@ from __future__ import annotations
 import contextlib
 import os
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from _swarm_files import changes, image, outside, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases
 from _swarm_root import ROOT, WORK
-from _swarm_saving.groups import family_of
 
 
 class Mark(NamedTuple):
@@ -116,15 +115,12 @@ class Places:
         return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, list(skipped)), twins)
 
     def _folders(self, marks: dict[str, Mark], made: list[str]) -> dict[str, Folder]:
-        # A program would take an empty checkpoint for its newest one.
-        empty = {path for path in made if not family_of(path) and _is_empty(self.place_of(path))}
+        empty = {path for path in made if _is_empty(self.place_of(path))}
         folders: dict[str, Folder] = {}
-        for path in {*empty, *(path.rpartition("/")[0] for path in marks)}:
+        for path in (empty | folders_above({*empty, *marks})) - self._areas.keys():
             with contextlib.suppress(OSError):
-                while "/" in path and path not in folders:
-                    info = os.lstat(self.place_of(path))
-                    folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode), path in empty)
-                    path = path.rpartition("/")[0]
+                info = os.lstat(self.place_of(path))
+                folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode), path in empty)
         return dict(sorted(folders.items()))
 
     def marks_of(self, paths: set[str]) -> dict[str, Mark]:
@@ -156,6 +152,19 @@ class Places:
         if self._outside and area in self._outside.folders:
             return self._outside.written(area)
         return image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
+
+
+def parent_of(path: str) -> str:
+    return path.rpartition("/")[0]
+
+
+def folders_above(paths: Iterable[str]) -> set[str]:
+    """All directories that lead to these paths, including their areas."""
+    folders: set[str] = set()
+    for path in paths:
+        while (path := parent_of(path)) and path not in folders:
+            folders.add(path)
+    return folders
 
 
 def _twins(found: dict[str, os.stat_result]) -> dict[str, str]:

@@ -9,14 +9,13 @@ import heapq
 import os
 import shutil
 import time
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from typing import Callable
 
 from _swarm_root import placed
 from _swarm_saving.groups import group_of, is_log
 from _swarm_saving.index import Entry, parts_of
-from _swarm_saving.places import Folder, Mark, mark_of, shown
-from _swarm_saving.room import whole_of
+from _swarm_saving.places import Folder, Mark, folders_above, mark_of, shown
 from _swarm_saving.snapshot import SMALL_BYTES
 from _swarm_saving.uploads import PACK
 from swarm import storage
@@ -26,10 +25,10 @@ _MAX_STEPS, _TICK_S = 100, 0.01
 
 
 def restore(
-    files: dict[str, Entry], folders: dict[str, Folder], place_of: Callable[[str], str], spare: Container[str]
+    files: dict[str, Entry], folders: dict[str, Folder], place_of: Callable[[str], str], may_lack: bool
 ) -> dict[str, Mark]:
-    """Fetches the files, and returns their marks. Raises OSError unless only `spare` ones are no longer stored."""
-    marks, broken = {}, set()
+    """Fetches the files, and returns their marks. Raises OSError if any fails, unless it `may_lack` those that are gone."""
+    times = {}
     twins: dict[tuple[str, int, int], str] = {}
     get_pack = functools.lru_cache(1)(storage.get)
     empty = [path for path, folder in folders.items() if folder.is_empty]
@@ -42,19 +41,11 @@ def restore(
             if "twin" in entry:
                 # Members may have saved different files under these names.
                 _link(twins.setdefault((entry["twin"], entry["size"], entry["crc"]), place), place)
-            marks[path] = mark_of(os.lstat(place))
+            times[path] = entry["mtime"]
         except OSError as error:
-            if path not in spare or not isinstance(error, FileNotFoundError):
+            if not (may_lack and isinstance(error, FileNotFoundError)):
                 raise OSError(f"{shown(path)}: {error}") from error
-            broken.add(whole_of(path))
-    for path in files:
-        # A program would take a part of a checkpoint for its newest one.
-        if whole_of(path) in broken - {None}:
-            with contextlib.suppress(OSError):
-                if marks.pop(path, None):
-                    os.remove(place_of(path))
-                os.removedirs(os.path.dirname(place_of(path)))
-    times = {path: files[path]["mtime"] for path in marks}
+    placed_files = list(times)
     for path in empty:
         os.makedirs(place_of(path), exist_ok=True)
     for path, folder in folders.items():
@@ -63,16 +54,12 @@ def restore(
                 os.chmod(place_of(path), folder.mode | 0o700)
                 times[path] = folder.mtime_ns
     _set_times(sorted((mtime, place_of(path)) for path, mtime in times.items()))
-    return {path: mark_of(os.lstat(place_of(path))) for path in marks}
+    return {path: mark_of(os.lstat(place_of(path))) for path in placed_files}
 
 
 def _clear_way(files: dict[str, Entry], empty: list[str], place_of: Callable[[str], str]) -> None:
     """Removes the uploads that the program has replaced with something of another type."""
-    folders = set()
-    for path in {*empty, *(path.rpartition("/")[0] for path in files)}:
-        while "/" in path:
-            folders.add(path)
-            path = path.rpartition("/")[0]
+    folders = {path for path in {*empty, *folders_above({*empty, *files})} if "/" in path}
     # Parents come first, so that nothing is removed through a link.
     for path in sorted(folders | files.keys()):
         if _is_folder(place_of(path)) != (path in folders):

@@ -20,7 +20,7 @@ from _swarm_saving.barrier import FIRST_STEP, Abandoned, Barrier, Gone
 from _swarm_saving.groups import is_log
 from _swarm_saving.history import History
 from _swarm_saving.member import Member
-from _swarm_saving.moment import Moments, Phase
+from _swarm_saving.moment import Moments, Phase, Verdict
 from _swarm_saving.pause import Pauses
 from _swarm_saving.places import Places, Scan, shown
 from _swarm_saving.shards import Shards
@@ -44,7 +44,7 @@ _CHANGING = "they keep changing"
 
 class Capture(NamedTuple):
     scan: Scan
-    unfinished: set[str]
+    verdict: Verdict
     # Why this moment is not saved, or ''.
     obstacle: str
 
@@ -62,7 +62,7 @@ class Saver:
         self._history = History(self._saved)
         has_same_shards = self.backup.earlier_size == member.size and not member.saves_separately
         self._shards = Shards(self._saved.marks if has_same_shards else {}, not member.saves_separately)
-        self.moments = Moments(self._history, self._shards, places.place_of)
+        self.moments = Moments(self._history, self._shards, places)
         self._pauses = Pauses()
         # Only this thread yields to the program: a pause must not wait for a core.
         self._uploader = ThreadPoolExecutor(1, initializer=os.nice, initargs=(19,))
@@ -165,8 +165,8 @@ class Saver:
                 )
                 return min(obstacles)
             self.moments.end_wait()
-            self._commit(self._uploader.submit(self._store, snapshot, capture.scan).result())
-        self.moments.accept(capture.unfinished)
+            self._commit(self._uploader.submit(self._store, snapshot, capture).result())
+        self.moments.accept(capture.verdict)
         self._saved, self._saved_size, self._saved_at = capture.scan._replace(marks=snapshot.marks), size, now
         self._misses = self._own_misses = 0
         return ""
@@ -179,7 +179,8 @@ class Saver:
         scan = self._scan()
         scanned_at = time.monotonic()
         changed = {path: mark for path, mark in scan.marks.items() if saved.marks.get(path) != mark}
-        writers = find_writers(self._places, changed)
+        was_open = (self.moments.saved_open | self._mapped) & scan.marks.keys()
+        writers = find_writers(self._places, {**changed, **{path: scan.marks[path] for path in was_open}})
         if twins := scan.twins:
             of_first = {twins[path]: writer for path, writer in writers.items() if path in twins}
             writers.update({path: of_first[first] for path, first in twins.items() if first in of_first})
@@ -189,9 +190,10 @@ class Saver:
         self.backup.note_written(scan.marks)
         are_logs_due = is_urgent or now - self._saved_at >= _LOGS_EVERY_S
         has_changes = any(are_logs_due or not is_log(path) for path in changed) or (are_logs_due and bool(self._mapped))
+        has_changes |= self.moments.has_finished_files()
         has_deletions = scan.deleted != saved.deleted or not saved.marks.keys() <= scan.marks.keys()
         own = {
-            **self.moments.report(changed),
+            **self.moments.report(saved, changed),
             "number": self._member.number,
             "is_new": has_changes or has_deletions or is_resized or scan.empty_folders != saved.empty_folders,
             "is_blank": not self._member.is_lead and self._history.is_blank(),
@@ -210,9 +212,9 @@ class Saver:
             self._history.files[path].is_stream = True
         self.backup.obsolete_versions.update(version for report in reports for version in report["obsolete"])
         others = [report for report in reports if report["number"] != own["number"]]
-        obstacle, unfinished = self.moments.judge(now, saved.marks, own, others, is_urgent)
-        if obstacle is not None:
-            return Capture(scan, unfinished, obstacle.reason)
+        verdict = self.moments.judge(now, saved, own, others, is_urgent)
+        if verdict.obstacle is not None:
+            return Capture(scan, verdict, verdict.obstacle.reason)
         if not is_paused:
             time.sleep(max(0, scanned_at + _TICK_S - time.monotonic()))
         uploads = self.backup.uploads
@@ -222,16 +224,16 @@ class Saver:
         )
         for path in was_mapped | self._mapped:
             uploads.marks.pop(path, None)
-        marks = {path: mark for path, mark in scan.marks.items() if path not in unfinished}
+        marks = {path: mark for path, mark in scan.marks.items() if path not in verdict.left_out}
         with contextlib.suppress(Changed):
             snapshot.hold(marks, [path for path, mark in marks.items() if uploads.marks.get(path) != mark], writers)
             again = self._scan()
             # It does not matter how an unfinished file goes on.
-            is_same = {path: mark for path, mark in again.marks.items() if path not in unfinished} == marks
+            is_same = {path: mark for path, mark in again.marks.items() if path not in verdict.left_out} == marks
             is_same &= again.empty_folders == scan.empty_folders
             if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
-                return Capture(scan, unfinished, "")
-        return Capture(scan, unfinished, _CHANGING)
+                return Capture(scan, verdict, "")
+        return Capture(scan, verdict, _CHANGING)
 
     def _scan(self) -> Scan:
         try:
@@ -249,11 +251,16 @@ class Saver:
             index.write_activity(member.attempt, member.number, activity)
             self._activity = activity
 
-    def _store(self, snapshot: Snapshot, scan: Scan) -> index.MemberList:
+    def _store(self, snapshot: Snapshot, capture: Capture) -> index.MemberList:
+        scan, verdict, _ = capture
+        folders = {
+            path: folder._replace(is_empty=folder.is_empty or path in verdict.folders)
+            for path, folder in (scan.folders or {}).items()
+        }
         began_s = time.thread_time()
         try:
             snapshot.copy_restless()
-            return self.backup.store(snapshot, scan, self._history.files)
+            return self.backup.store(snapshot, scan._replace(folders=folders), self._history.files, verdict.open_files)
         finally:
             self._upload_cpu_s = time.thread_time() - began_s
 

@@ -19,7 +19,6 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Callable
 
-from _swarm_saving.groups import is_weights
 from _swarm_saving.pause import MAX_PAUSE_S
 from _swarm_saving.places import Mark, Places
 from _swarm_saving.writers import Writer
@@ -27,6 +26,7 @@ from _swarm_saving.writers import Writer
 SMALL_BYTES = 16 << 20
 BLOCK_BYTES = 1 << 20
 _MAX_COPIED_BYTES = 64 << 20
+_MAX_MAPPED_BYTES = 256 << 20
 _MAX_HELD_FILES = 1000
 _MAX_DISK_SHARE = 0.25
 _SAMPLES, _SAMPLE_BYTES = 16, 1024
@@ -77,8 +77,13 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
         descriptor = self._descriptors[path] = self._open(path)
         self.callback(os.close, descriptor)
         is_appended = writer.flags & os.O_APPEND
-        if self._failures[path] > 1 and not is_weights(path):
+        if self._failures[path] > 1 or (writer.is_mapped and size <= _MAX_MAPPED_BYTES):
             self._copy(path, deadline)
+            # No time shows a write to mapped memory, so only a second reading does.
+            for at in range(0, size if writer.is_mapped else 0, BLOCK_BYTES):
+                count = min(BLOCK_BYTES, size - at)
+                if os.pread(descriptor, count, at) != os.pread(self._copies.fileno(), count, self._offsets[path] + at):
+                    raise Changed(path)
         elif size <= SMALL_BYTES and self._copies.tell() < _MAX_COPIED_BYTES and not is_appended:
             self._copy(path)
         elif is_appended or not (writer.flags & os.O_RDWR or writer.is_database):

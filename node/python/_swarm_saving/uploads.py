@@ -22,8 +22,8 @@ from _swarm_saving.places import Mark
 from _swarm_saving.snapshot import BLOCK_BYTES, SMALL_BYTES, Read, Snapshot
 from swarm import storage
 
-# The ends of keys. Any member deletes spare objects when it needs their room for a checkpoint.
-PACK, SPARE = "-pack", "-spare"
+# The end of the key of an object with several files.
+PACK = "-pack"
 # Beyond these numbers, small parts and packs are merged.
 _MAX_PARTS, _MAX_SMALL_PACKS = 32, 100
 # Sending so few bytes again costs less than keeping one more object.
@@ -100,7 +100,7 @@ class Uploads:
             crc = _crc(read, 0, size, 0)
             return Prefix(parts, size, crc) if _crc(read, size, base["size"], crc) == base["crc"] else nothing
 
-    def put(self, path: str, snapshot: Snapshot, prefix: Prefix, suffix: str) -> None:
+    def put(self, path: str, snapshot: Snapshot, prefix: Prefix, may_pack: bool) -> None:
         mark = snapshot.marks[path]
         # A restored file stays the same version, also if it has to be uploaded again.
         earlier = self.entries[path] if self.marks.get(path) == mark else {}
@@ -115,12 +115,8 @@ class Uploads:
             if prefix.size < mark.size or not parts:
                 with snapshot.reading(path) as read:
                     rest = _Rest(read, prefix, mark.size)
-                    is_packed = suffix == PACK and mark.size <= SMALL_BYTES
-                    part = (
-                        self._add_to_pack(rest.read())
-                        if is_packed
-                        else self.put_object(rest, suffix.removesuffix(PACK))
-                    )
+                    is_packed = may_pack and mark.size <= SMALL_BYTES
+                    part = self._add_to_pack(rest.read()) if is_packed else self.put_object(rest)
                 parts, crc = [*parts, part], rest.crc
             is_whole = len(parts) == 1 and not parts[0][0].endswith(PACK)
             entry.update(
@@ -128,8 +124,8 @@ class Uploads:
             )
         self.entries[path], self.marks[path] = entry, mark
 
-    def put_object(self, body: io.IOBase, suffix: str = "") -> Part:
-        return self._send(self._next_key(suffix), body)
+    def put_object(self, body: io.IOBase) -> Part:
+        return self._send(self._next_key(""), body)
 
     def flush(self) -> None:
         """Uploads the open pack."""

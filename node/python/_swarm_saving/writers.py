@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import fcntl
 import os
+import re
 import signal
 import stat
 import struct
@@ -16,6 +17,8 @@ from _swarm_saving.places import Mark, Places
 
 _SQLITE_HEADER = b"SQLite format 3\0"
 _AT_FDCWD, _STATX_BTIME, _STATX_BYTES, _BTIME_OFFSET = -100, 0x800, 256, 80
+_SHARED_MAPPING = re.compile(rb" rw.s \S+ \S+ \S+ +(/.*)")
+_TAIL_BYTES = 4096
 _LIBC = ctypes.CDLL(None)
 
 # The kernel sends this when a writer waits for a lease, and by default it ends the process.
@@ -24,7 +27,7 @@ signal.signal(signal.SIGIO, signal.SIG_IGN)
 
 @dataclass
 class Writer:
-    """How a file is open. Nothing but its birth is known if another member writes it."""
+    """How a file is open. Little is known if another member writes it."""
 
     pids: set[str] = field(default_factory=set)
     flags: int = 0
@@ -32,46 +35,61 @@ class Writer:
     is_mapped: bool = False
     # SQLite recovers from a crash at any moment.
     is_database: bool = False
-    # Whether it takes what a program prints.
-    is_printed: bool = False
-    born_ns: int = 0
+    # Whether it takes a program's error messages, or is empty and only there to be locked.
+    is_no_data: bool = False
+
+    @property
+    def is_always_whole(self) -> bool:
+        return self.is_database or self.is_no_data
+
+    @property
+    def is_stream(self) -> bool:
+        return self.is_always_whole or self.is_mapped or bool(self.flags & os.O_APPEND)
 
 
-def find_writers(places: Places, changed: dict[str, Mark]) -> dict[str, Writer]:
+def find_writers(places: Places, active: dict[str, Mark]) -> dict[str, Writer]:
+    """`active` has the files that have changed since the last backup, or were open in it."""
     writers: dict[str, Writer] = {}
     serves_files = False
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError):
-            name = _read(f"/proc/{pid}/comm").strip()
-            serves_files |= name == b"sftp-server"
-            for path, descriptor, flags, is_mapped in _written_by(pid, places):
+            serves_files |= _read(f"/proc/{pid}/comm").strip() == b"sftp-server"
+            for path, flags, is_no_data in _written_by(pid, places):
                 writer = writers.setdefault(path, Writer())
                 writer.pids.add(pid)
                 writer.flags |= flags
-                writer.is_mapped |= is_mapped
-                writer.is_printed |= descriptor in ("1", "2") or name == b"tee"
-    for path, mark in changed.items():
+                writer.is_no_data |= is_no_data
+            # A mapping needs no descriptor. The first write to it changes the file's times.
+            for place in _SHARED_MAPPING.findall(_read(f"/proc/{pid}/maps")) if active else ():
+                if mapped := places.path_of(os.fsdecode(place)):
+                    writers.setdefault(mapped, Writer()).is_mapped = True
+    for path, mark in active.items():
         # sftp-server hides its descriptors, and a writer that is still truncating a file has none yet.
         may_be_hidden = (serves_files or mark.size == 0) and stat.S_ISREG(mark.mode)
         if path in writers or (may_be_hidden and _refuses_lease(places.place_of(path))):
-            writer = writers.setdefault(path, Writer())
-            writer.born_ns, writer.is_database = birth_ns(places.place_of(path)), _is_database(places.place_of(path))
+            writers.setdefault(path, Writer()).is_database = _is_database(places.place_of(path))
     return writers
 
 
-def _written_by(pid: str, places: Places) -> Iterator[tuple[str, str, int, bool]]:
-    maps = b""
+def _written_by(pid: str, places: Places) -> Iterator[tuple[str, int, bool]]:
     for descriptor in os.listdir(f"/proc/{pid}/fd"):
         # It may be closed meanwhile.
         with contextlib.suppress(OSError, IndexError):
-            place = os.readlink(f"/proc/{pid}/fd/{descriptor}")
-            if (path := places.path_of(place)) is None:
+            link = f"/proc/{pid}/fd/{descriptor}"
+            if (path := places.path_of(os.readlink(link))) is None:
                 continue
-            flags = int(_read(f"/proc/{pid}/fdinfo/{descriptor}").partition(b"flags:")[2].split()[0], 8)
-            if flags & os.O_RDWR:
-                maps = maps or _read(f"/proc/{pid}/maps")
+            info = _read(f"/proc/{pid}/fdinfo/{descriptor}")
+            flags = int(info.partition(b"flags:")[2].split()[0], 8)
             if flags & (os.O_WRONLY | os.O_RDWR):
-                yield path, descriptor, flags, os.fsencode(f"/{os.path.basename(place)}\n") in maps
+                yield path, flags, descriptor == "2" or (b"\nlock:" in info and os.path.getsize(link) == 0)
+
+
+def ends_with_line(place: str, size: int) -> bool:
+    """Whether the first `size` bytes of a file are text that ends with a whole line."""
+    with contextlib.suppress(OSError), open(os.open(place, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
+        tail = os.pread(file.fileno(), min(size, _TAIL_BYTES), max(0, size - _TAIL_BYTES))
+        return tail.endswith(b"\n") and not re.search(rb"[\0-\6\16-\32]", tail)
+    return False
 
 
 def _read(place: str, size: int = -1) -> bytes:

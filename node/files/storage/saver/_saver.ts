@@ -58,7 +58,11 @@ class Member(Saver):
         return process
 
     def note(self):
-        return json.loads(Restored(self.root).note() or "{}")
+        restored = Restored(self.root)
+        for folder, _, names in os.walk(self.places["work"]):
+            for name in names:
+                restored.add(os.path.relpath(f"{folder}/{name}", self.places["work"]), os.lstat(f"{folder}/{name}"))
+        return json.loads(restored.note() or "{}")
 
     def write(self, path, text="x", mtime=None):
         file = os.path.join(self.places["work"], path)
@@ -80,6 +84,10 @@ class Member(Saver):
     def rest(self):
         for _ in range(3):
             self.after(2.5)
+
+    def wait(self):
+        self.rest()
+        self.after(60)
 
     def names(self):
         return sorted(self.saved)

@@ -78,21 +78,15 @@ print(quick.names())
   ])
 })
 
-test('a restore fails if a part is gone, unless that is an older checkpoint which gave up its room', async (t) => {
+test('a restore fails if a part is gone', async (t) => {
   const program = `
 one = Member("one")
-for step in (1, 2):
-    for name in ("model.pt", "state.json"):
-        one.write(f"out/checkpoint-{step}/{name}", name, 1000 * step)
-    one.rest()
-for step in (1, 2):
-    storage.remove(one.saved[f"work/out/checkpoint-{step}/state.json"]["key"])
-    try:
-        two = Member("two", attempt=2)
-        print(os.listdir(two.places["work"] + "/out"), *{each["directory"] for each in two.note()["missing"]})
-    except OSError as error:
-        print(str(error).partition(":")[0])`
-  t.deepEqual(await run(t, program), ["['checkpoint-2'] work/out/checkpoint-1", 'out/checkpoint-2/state.json'])
+for step in 1, 2: one.write(f"out/checkpoint-{step}/model.pt", mtime=step)
+one.rest()
+storage.remove(one.saved["work/out/checkpoint-1/model.pt"]["key"])
+try: Member("two", attempt=2)
+except OSError as error: print(str(error).partition(":")[0])`
+  t.deepEqual(await run(t, program), ['out/checkpoint-1/model.pt'])
 })
 
 test("a worker that joins a later attempt gets the restored files, and completes checkpoints in a lost one's place", async (t) => {

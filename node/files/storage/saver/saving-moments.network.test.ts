@@ -5,57 +5,77 @@ import { run } from './_saver.ts'
 /** One at a time: members that meet must not wait for a core. */
 const test = ava.serial
 
-/** Prints the files that the next attempt gets. */
+/** Prints the files that the next attempt gets, and marks those that may be torn. */
 const RESTORED = `
-two = Member("two", attempt=2, uploads=["in/0", "in/1"])
+two = Member("two", attempt=3, uploads=["in/0", "in/1"])
 found = (os.path.relpath(f"{folder}/{name}", two.places["work"]) for folder, _, names in os.walk(two.places["work"]) for name in names)
-print(*sorted(name if name.startswith("in/") else f"{name}={two.read(name)}" for name in found))
+torn = {version.partition("/")[2]: f"({kind})" for version, kind in two.note().get("torn", {}).items()}
+print(*sorted(name if name.startswith("in/") else f"{name}={two.read(name).strip()}{torn.get(name, '')}" for name in found))
 `
 
 const PROGRAMS: Record<string, [program: string, restored: string]> = {
   'an open file of results, with the progress that was saved after it': [
-    'rows = one.open("rows.csv"); one.write("progress.json")',
-    'in/0 in/1 progress.json=x rows.csv=half'
+    'rows = one.open("rows.csv"); one.write("progress.json"); one.wait()',
+    'in/0 in/1 progress.json=x rows.csv=half(torn)'
   ],
-  'an open file that is appended to': ['rows = one.open("rows.jsonl", "a")', 'in/0 in/1 rows.jsonl=half'],
+  'an open file that is appended to': ['rows = one.open("rows.jsonl", "a", "1\\n")', 'in/0 in/1 rows.jsonl=1(lines)'],
+  'a file as whole once it is closed': [
+    'rows = one.open("rows", "a"); one.rest(); rows.close()',
+    'in/0 in/1 rows=half'
+  ],
+  'a torn file as such after a further restart': [
+    'rows = one.open("rows", "a"); one.rest(); one = Member("next", 2, uploads=["in/0", "in/1"]); one.write("more")',
+    'in/0 in/1 more=x rows=half(torn)'
+  ],
   'an open file of results, without the inputs that were consumed': [
-    'rows = one.open("rows.csv"); os.remove(one.places["work"] + "/in/0")',
-    'in/1 rows.csv=half'
+    'rows = one.open("rows.csv", text="0\\n"); os.remove(one.places["work"] + "/in/0")',
+    'in/1 rows.csv=0(lines)'
   ],
-  'only the finished outputs of four writers': [
-    'files = [one.open(f"out/{n}.txt") for n in range(4)]; files[2].close(); one.write("run.log")',
-    'in/0 in/1 out/2.txt=half run.log=x'
+  'an open shard, with the markers of its rows, whatever their names': [
+    'one.write("out/shard-0.csv"); rows = one.open("out/shard-1.csv", text="1\\n"); one.write("out/1.csv")',
+    'in/0 in/1 out/1.csv=x out/shard-0.csv=x out/shard-1.csv=1(lines)'
   ],
-  'no half-written output because another one was finished during a scan': [
-    `from _swarm_saving import saver
-files = [one.open(f"out/{n}.txt") for n in range(3)]; find_writers = saver.find_writers
-def finish_first(*args):
-    files[1].write("+rest"); files[1].close(); saver.find_writers = find_writers
-    return find_writers(*args)
-saver.find_writers = finish_first`,
-    'in/0 in/1 out/1.txt=half+rest'
-  ],
-  'no half-written output because of what the program prints, or of the other files of a finished one': [
-    `one.write("out/0.wav"); last = one.open("out/1.wav"); one.write("out/0.json")
-os.dup2(os.open(one.places["work"] + "/printed", os.O_WRONLY | os.O_CREAT | os.O_APPEND), 2)`,
-    'in/0 in/1 out/0.json=x out/0.wav=x printed='
+  'an open shard, with an empty directory that marks its row': [
+    'rows = one.open("rows", text="1\\n"); time.sleep(0.02); os.mkdir(one.places["work"] + "/1")',
+    'in/0 in/1 rows=1(lines)'
   ],
   'an open shard, with the log that lists its rows as done': [
-    'one.write("part-0.jsonl"); rows = one.open("part-1.jsonl"); one.write("done.log")',
-    'done.log=x in/0 in/1 part-0.jsonl=x part-1.jsonl=half'
+    'one.write("part-0.jsonl"); rows = one.open("part-1.jsonl", text="1\\n"); one.write("done.log")',
+    'done.log=x in/0 in/1 part-0.jsonl=x part-1.jsonl=1(lines)'
+  ],
+  'the only file of a program that keeps it open': [
+    'rows = one.open("rows.csv", text="1\\n"); one.wait()',
+    'in/0 in/1 rows.csv=1(lines)'
+  ],
+  'no outputs that were begun after the last other change': [
+    'one.write("out/0.txt"); files = [one.open(f"out/{n}.txt") for n in (1, 2)]',
+    'in/0 in/1 out/0.txt=x'
+  ],
+  'no output that was begun just as the one before was finished': [
+    'last = one.open("out/0.txt"); time.sleep(0.02); last.write("+rest"); last.close(); last = open(last.name + "1", "w")',
+    'in/0 in/1 out/0.txt=half+rest'
+  ],
+  'an earlier moment instead of a torn output': [
+    'one.write("out/0.wav"); one.rest(); last = one.open("out/1.wav"); one.write("out/2.wav")',
+    'in/0 in/1 out/0.wav=x'
+  ],
+  'the torn outputs of writers that always have one open': [
+    'files = [one.open(f"out/{n}.txt") for n in range(3)]; files[1].close(); one.wait()',
+    'in/0 in/1 out/0.txt=half(torn) out/1.txt=half'
+  ],
+  'a lock and error messages as whole': [
+    `import fcntl
+lock = one.open("mutex", text=""); fcntl.flock(lock, fcntl.LOCK_EX); errors = one.open("errors"); os.dup2(errors.fileno(), 2)`,
+    'errors=half in/0 in/1 mutex='
   ],
   'a checkpoint, although a long export has begun right after it': [
-    'one.write("model.pt"); export = one.open("emb/all.h5"); one.rest(); one.after(60)',
+    'one.write("model.pt"); export = one.open("emb/all.h5"); one.wait()',
     'in/0 in/1 model.pt=x'
   ],
-  'the finished tensors of writers that always have one open': [
-    'one.write("out/0.pt"); last = one.open("out/1.pt"); one.write("progress.json"); one.rest(); one.after(60)',
-    'in/0 in/1 out/0.pt=x progress.json=x'
-  ],
   'no incomplete checkpoint because a failed upload took long': [
-    `one.write("notes"); one.after(1); put = storage.put
+    `one.write("notes"); put = storage.put
 def fail(*_): raise storage.StorageError
-storage.put = fail; one.after(1); storage.put = put
+storage.put = fail; one.after(1); one.after(1); storage.put = put
 one.write("checkpoint-2/optimizer.pt"); one.after(70)`,
     'in/0 in/1'
   ],
@@ -63,19 +83,16 @@ one.write("checkpoint-2/optimizer.pt"); one.after(70)`,
     'one.write("config.json"); first = one.open("out/cat.txt")',
     'config.json=x in/0 in/1'
   ],
-  'no progress without its results, if it is unknown which is which': [
-    'rows = one.open("rows.txt"); one.write("done.txt")',
-    'in/0 in/1'
-  ],
   'the outputs of the last whole checkpoint, while the next is written': [
     'one.write("out/0"); one.write("model.pt"); one.rest(); model = one.open("model.pt"); one.write("out/1")',
     'in/0 in/1 model.pt=x out/0=x'
   ],
-  'what was written to mapped memory': [
-    `import mmap
-array = one.open("array", "w+"); memory = mmap.mmap(array.fileno(), 0)
-for text in b"1111", b"2222": memory[:] = text; one.write("progress.json"); one.rest()`,
-    'array=2222 in/0 in/1 progress.json=x'
+  'what was written to mapped memory without a descriptor': [
+    `import ctypes as c
+libc = c.CDLL(None); libc.mmap.restype = c.c_void_p
+with one.open("array", "w+") as array: memory = libc.mmap(None, c.c_size_t(4), 3, 1, array.fileno(), c.c_long(0))
+for text in b"1111", b"2222": c.memmove(memory, text, 4); one.write("progress.json"); one.rest()`,
+    'array=2222(torn) in/0 in/1 progress.json=x'
   ],
   'no output that a failing program has closed half written': [
     'one.write("out/0.txt"); last = one.open("out/1.txt"); one.rest(); last.close(); one.moments.phase = Phase.FAILED',
@@ -93,6 +110,7 @@ test('the log names what holds up the backup', async (t) => {
   const program = `
 one = Member("one")
 model = one.open("model.pt")
+one.write("progress")
 one.rest()
 one.after(100)
 print(*one.problems)`
@@ -152,13 +170,37 @@ other.kill()`
 test("one rank's open results are saved with another's progress, and each gets its own file back", async (t) => {
   const program = `
 first = gang()
-files = [each.open("rows.csv", text=f"of {each.member}") for each in first]
-first[0].write("progress.json")
+files = [each.open("rows.csv", text=f"of {each.member}\\n") for each in first]
+first[0].write("state/progress.json")
 together(first)
-print(*(each.read("rows.csv") + each.read("progress.json") for each in gang(2)))
+print(*(each.read("rows.csv").strip() + each.read("state/progress.json") for each in gang(2)))
 alone = Member("alone", attempt=2)
-print(alone.read("rows.csv"), alone.read("../output/earlier-ranks/1-1/work/rows.csv"))`
+print(alone.read("rows.csv").strip(), alone.read("../output/earlier-ranks/1-1/work/rows.csv"))`
   t.deepEqual(await run(t, program), ['of 0x of 1x', 'of 0 of 1'])
+})
+
+test("a rank gets no other rank's files where both wrote the same names, except for their one checkpoint", async (t) => {
+  const program = `
+fast, slow = first = gang()
+for each, count in (fast, 2), (slow, 1):
+    for at in range(count):
+        each.write(f"done/{at}", "")
+        each.write(f"done/state-{at}.pt")
+        os.makedirs(f"{each.places['work']}/dirs/{at}")
+    each.write("train.log")
+fast.write("done/model.pt")
+fast.write("position")
+together(first)
+for attempt in 2, 3:
+    members = gang(attempt)
+    for each in members:
+        print(*(sorted(os.listdir(f"{each.places['work']}/{name}")) for name in ("done", "dirs")), each.read("position"))
+    together(members)`
+  const ranks = [
+    "['0', '1', 'model.pt', 'state-0.pt', 'state-1.pt'] ['0', '1'] x",
+    "['0', 'model.pt', 'state-0.pt'] ['0'] x"
+  ]
+  t.deepEqual(await run(t, program), [...ranks, ...ranks])
 })
 
 test('a backup waits for the shards of all members, and counts only once all have stored theirs', async (t) => {

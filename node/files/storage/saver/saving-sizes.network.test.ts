@@ -93,17 +93,14 @@ print(one.problems[-1].split(": ")[1])`
     t.deepEqual(await run(t, program), ['1 1', '1 1', '3 3', `${name} does not fit, so the last backup stays`])
   })
 
-test('an old checkpoint that did not fit is not missing once the program has deleted a newer one', async (t) => {
+test('older checkpoints do not give up their room', async (t) => {
   const program = `
 one = Member("one", max_bytes=1000)
-for step in 1, 2, 3: one.write(f"checkpoint-{step}/model.pt", "x" * 400, step)
-one.rest()
-two = Member("two", attempt=2)
-print(*(each["directory"] for each in two.note()["missing"]))
-shutil.rmtree(two.places["work"] + "/checkpoint-2")
-two.rest()
-print(two.note())`
-  t.deepEqual(await run(t, program), ['work/checkpoint-1', '{}'])
+for step in 1, 2, 3:
+    one.write(f"checkpoint-{step}/model.pt", "x" * 400, step)
+    one.rest()
+print(*Member("two", attempt=2).names(), "does not fit" in one.problems[-1])`
+  t.deepEqual(await run(t, program), ['work/checkpoint-1/model.pt work/checkpoint-2/model.pt True'])
 })
 
 test('many small files share an object', async (t) => {

@@ -33,7 +33,7 @@ print(two.backup.uploads.sent_bytes, storage.ls("index", deep=True)[-1]["name"])
   t.deepEqual(lines.slice(1), ['twenty 1000.0', '0o755', 'mine', '0 index/2/0'])
 })
 
-test('restored directories have their times and their order, and only an empty checkpoint stays away', async (t) => {
+test('restored directories have their times and their order, also empty ones', async (t) => {
   const program = `
 one = Member("one")
 os.chdir(one.places["work"])
@@ -41,13 +41,16 @@ for at, step in enumerate((700, 800, 900, 1000)):
     one.write(f"out/step_{step}/model.bin", mtime=1000 + at)
     os.utime(f"out/step_{step}", (1000 + at, 1000.5 + at))
 for folder in "plots/loss", "out/step_1100", "../output/samples": os.makedirs(folder, 0o750)
+os.utime("out/step_1100", (1004, 1004.5))
 one.rest()
+print(one.names())
+one.wait()
 two = Member("two", attempt=2)
 os.chdir(two.places["work"] + "/out")
 print(*(os.path.getmtime(name) for name in sorted(os.listdir(), key=os.path.getctime)))
 print(oct(os.stat("../plots/loss").st_mode & 0o777), os.listdir(two.places["output"]))
 `
-  t.deepEqual(await run(t, program), ['1000.5 1001.5 1002.5 1003.5', "0o750 ['samples']"])
+  t.deepEqual(await run(t, program), ['[]', '1000.5 1001.5 1002.5 1003.5 1004.5', "0o750 ['samples']"])
 })
 
 /** Shell commands that run beside the uploads `dir/a` and `file`. A backup follows each of them. */
@@ -293,28 +296,6 @@ print(len(one.names()))
 `
   )
   t.deepEqual(lines, ['[]', '6'])
-})
-
-test('if the room is short, older checkpoints go first, and what never fits is named', async (t) => {
-  const lines = await run(
-    t,
-    `
-one = Member("one", max_bytes=1000)
-for step in (1, 2, 3):
-    one.write(f"checkpoint-{step}/model.pt", "x" * 400, step)
-    one.rest()
-print(one.names())
-one.write("data.bin", "x" * 700)
-one.write("state.json", "x" * 100)
-one.rest()
-one.rest()
-print(one.names())
-print(one.problems[-1])
-`
-  )
-  t.is(lines[0], "['work/checkpoint-2/model.pt', 'work/checkpoint-3/model.pt']")
-  t.is(lines[1], lines[0])
-  t.regex(lines[2]!, /data\.bin does not fit, so the last backup stays/)
 })
 
 for (const [end, lines] of Object.entries({ exited: ['{"saved": 1, "copies": 1}'], killed: [] }))

@@ -1,6 +1,7 @@
 /** Compares the results of a job's members after a restart or a loss: which files are there twice, and which are lost. */
 import { posix } from 'node:path'
 import { parseVersion, resultPathOf } from '../../../files/storage/backup-list.ts'
+import type { TornFile } from '../../../files/transfer/job-files.ts'
 import { RESTORED_NOTE } from '../../../files/transfer/result-notes.ts'
 import { isByProduct } from '../../../files/transfer/unshared/by-products.ts'
 import type { MissingFile, ResultFolder } from './folder.ts'
@@ -54,6 +55,18 @@ export function findAppended(folders: readonly ResultFolder[], surplus: readonly
     all.length > 1 ? resultPathOf(parseVersion(version).savedPath) : []
   )
   return [...directories, ...forked.filter((path) => !isByProduct(path))].sort().slice(0, MAX_NAMED)
+}
+
+/** The restored files that were open in their backup and that nobody wrote again, the harmful ones first. */
+export function findTorn(folders: readonly ResultFolder[], surplus: readonly string[][]): TornFile[] {
+  const found = folders.flatMap(({ notes }, at) =>
+    notes.flatMap(({ prefix, unchanged, torn }) =>
+      Object.entries(unchanged)
+        .filter(([path, version]) => torn[version] !== undefined && !surplus[at]?.includes(prefix + path))
+        .map(([path, version]) => ({ path, isHarmless: torn[version] === 'lines' || isByProduct(path) }))
+    )
+  )
+  return found.sort((a, b) => Number(a.isHarmless) - Number(b.isHarmless)).slice(0, MAX_NAMED)
 }
 
 /** The files that a backup left out, and that no member has written again. */

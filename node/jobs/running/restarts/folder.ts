@@ -16,6 +16,8 @@ const Note = z.object({
   replaced: z.array(z.string()),
   /** Those of them that it has appended to. */
   appended: z.array(z.string()).default([]),
+  /** Those of `unchanged` that were still being written in their backup. `lines` is text that ends with a whole line. */
+  torn: z.record(z.string(), z.enum(['lines', 'torn'])).default({}),
   /** The files that the backup lacked, and that it did not write again. Both paths begin with their area. */
   missing: z.array(z.object({ path: z.string(), directory: z.string() }))
 })

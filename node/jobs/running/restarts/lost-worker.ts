@@ -79,7 +79,8 @@ export async function readWorkerBackup(
   const missing = Object.keys(leftOut)
   for (const [path, file] of Object.entries(files)) {
     if (settled.has(versionOf(path, file))) continue
-    if (!isStored(objects, file)) missing.push(path)
+    if (file.open === 'torn') missing.push(path)
+    if (!isStored(objects, file) || (file.open === 'torn' && isReturnedByOthers(path))) missing.push(path)
     else if (!(await hasCopy(folders, resultPathOf(path), totalBytes(objects, [file]), file.crc))) own[path] = file
   }
   const ownTops = new Set(Object.keys(own).map(topOf))

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../../files/data/_sets.ts'
 import { emptyStore } from '../../../files/storage/_checkpoints.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
-import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import type { JobRecord, TornFile } from '../../../files/transfer/job-files.ts'
 import type { Note } from './folder.ts'
 import { Reconciler, type ReconcilerOptions } from './reconciler.ts'
 
@@ -21,7 +21,7 @@ interface Row {
   /** The features of a lead that has no backup. */
   withoutBackup?: true
   acceptsLoss?: true
-  expected: { files?: string[]; isComplete: boolean; dropped?: string[]; appendedTo?: string[] }
+  expected: { files?: string[]; isComplete: boolean; dropped?: string[]; appendedTo?: string[]; torn?: TornFile[] }
 }
 
 const restored = (...paths: string[]) => Object.fromEntries(paths.map((path) => [path, `1-0:work/${path}`]))
@@ -54,6 +54,26 @@ const ROWS: Record<string, Row> = {
     lead: { appended: ['1-0:work/rows'] },
     other: { appended: ['1-0:work/rows'] },
     expected: { isComplete: true, appendedTo: ['rows'] }
+  },
+  'files that were open in the backup were not written again': {
+    lead: {
+      unchanged: restored('rows.csv', 'run.log', '7.wav', '8.wav', '9.wav'),
+      torn: {
+        '1-0:work/rows.csv': 'lines',
+        '1-0:work/run.log': 'torn',
+        '1-0:work/7.wav': 'torn',
+        '1-0:work/8.wav': 'torn'
+      }
+    },
+    other: { files: ['8.wav'], replaced: ['1-0:work/8.wav'] },
+    expected: {
+      isComplete: true,
+      torn: [
+        { path: '7.wav', isHarmless: false },
+        { path: 'rows.csv', isHarmless: true },
+        { path: 'run.log', isHarmless: true }
+      ]
+    }
   },
   'a backup lacked a file of $SWARM_OUTPUT': {
     lead: { missing: missing('output/big') },
@@ -165,8 +185,9 @@ for (const [title, { lead, other, lost, withoutBackup, acceptsLoss, expected }] 
         ...(expected.files && { files: files.sort() }),
         isComplete: record.unpacked.every(({ reason }) => reason === ''),
         dropped: record.dropped?.map(({ name }) => name),
-        appendedTo: record.appendedTo
+        appendedTo: record.appendedTo,
+        torn: record.torn
       }
-      t.deepEqual(found, { dropped: [], appendedTo: [], ...expected }, round)
+      t.deepEqual(found, { dropped: [], appendedTo: [], torn: [], ...expected }, round)
     }
   })

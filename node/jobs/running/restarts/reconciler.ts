@@ -12,7 +12,7 @@ import { withBackup } from '../../../files/storage/remote-backup.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import type { JobFiles, JobRecord, UnpackedOutput } from '../../../files/transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../../../files/transfer/output-folder.ts'
-import { directoriesOf, findAppended, findNotRestored, findSurplus } from './findings.ts'
+import { directoriesOf, findAppended, findNotRestored, findSurplus, findTorn } from './findings.ts'
 import { readResultFolder, removeFiles, type ResultFolder, sizeOfFiles } from './folder.ts'
 import { type LostWorker, lostWorkers, readWorkerBackup } from './lost-worker.ts'
 
@@ -104,11 +104,12 @@ export class Reconciler {
 
     const surplus = findSurplus(folders, replaced.flat())
     const appendedTo = [...new Set([...(record.appendedTo ?? []), ...findAppended(folders, surplus)])]
+    const torn = record.torn ?? findTorn(folders, surplus)
     for (const [at, row] of rows.entries()) {
       await files.saveSurplus(id, row, surplus[at] ?? [])
       row.sizeBytes = Math.max(0, row.sizeBytes - (await sizeOfFiles(row.folder, surplus[at] ?? [])))
     }
-    await files.save({ ...(files.get(id) ?? record), unpacked, dropped, appendedTo })
+    await files.save({ ...(files.get(id) ?? record), unpacked, dropped, appendedTo, torn })
     for (const [at, { folder }] of rows.entries()) await removeFiles(folder, surplus[at] ?? [])
   }
 
