@@ -11,7 +11,11 @@ import type { JobResult, JobView } from './job.ts'
 
 export type Hazard = NonNullable<JobView['hazards']>[number]
 export type HazardKind = NonNullable<Hazard['kind']>
-type Acceptance = Pick<JobRecord, 'acceptsLoss' | 'strict'>
+
+export interface Acceptance {
+  acceptsLoss?: boolean | undefined
+  strict?: boolean | undefined
+}
 
 /** How a user accepts each kind, on the command line and as a field. */
 export const ACCEPTED_BY = {
@@ -28,7 +32,7 @@ export function judge(findings: readonly Hazard[], { acceptsLoss, strict }: Acce
   return findings.map((each) => (each.kind !== undefined && fails[each.kind] ? { ...each, fails: true } : each))
 }
 
-/** Why a job that has succeeded counts as failed. */
+/** Why a job or workload that has succeeded counts as failed. */
 export function failingHazards(job: Pick<JobView, 'hazards'> | undefined): Hazard[] {
   return job?.hazards?.filter(({ fails }) => fails === true) ?? []
 }
@@ -39,6 +43,10 @@ export function verdictText(job: Pick<JobView, 'hazards'> | undefined): string {
   const fields = new Set(failing.flatMap(({ kind }) => (kind === undefined ? [] : `\`${ACCEPTED_BY[kind].field}\``)))
   const text = failing.map(({ kind, warning }) => (kind === 'missing' ? `incomplete result: ${warning}` : warning))
   return text.join('; ') + (fields.size === 0 ? '' : `. To accept that, set ${[...fields].join(' and ')}`)
+}
+
+export function acceptedWarnings(work: Pick<JobView, 'hazards'>): string[] {
+  return work.hazards?.flatMap(({ fails, warning }) => (fails === true ? [] : warning)) ?? []
 }
 
 /** The findings that a job's view has. */

@@ -25,7 +25,7 @@ const CachedModelsField = z
   .optional()
   .describe("models that came from a provider's cache, because its hub was unreachable")
 
-const HazardsField = z
+export const HazardsField = z
   .array(
     z.object({
       code: z.string().describe('such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added'),
@@ -39,7 +39,7 @@ const HazardsField = z
     })
   )
   .optional()
-  .describe('what is or may be wrong with the result; only the result also lists its missing files')
+  .describe("what is or may be wrong with the result; a job's missing files are listed only in its result")
 
 const LossSchema = z.object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
 

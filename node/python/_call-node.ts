@@ -57,7 +57,7 @@ export async function callNode(
     const { all, exitCode } = await execa(inJob, job.command.slice(1), { ...options, all: true, reject: false })
     const outcome = { cause: exitCode === 0 ? 'succeeded' : 'failed', exitCode, detail: '' }
     return {
-      view: { ...job, phase: 'ended', startedAt: 1, outcome, output },
+      view: { strict: true, ...job, phase: 'ended', startedAt: 1, outcome, output },
       log: all === '' ? '' : `${all}\n`,
       output
     }

@@ -103,6 +103,13 @@ def collect(numbers, same):
 store.query()
 store.source = (line for line in "ab")
 print(collect([2, 1], same=[3]))
+def append(rows):
+    rows.append(1)
+    return len(rows)
+try:
+    swarm.job(append)([])
+except swarm.JobError as error:
+    print(error, error.value, swarm.job(append, strict=False)([]), file=__import__("sys").stderr)
 open("store.py", "a").write("# edited")
 try:
     swarm.job(lambda: list(store.source))()
@@ -113,6 +120,7 @@ except RuntimeError as error:
   const { stdout, stderr } = await node.python(['main.py'])
   t.regex(stdout, /^\(\[1, 2\], \[7\], 1\)\n`store\.source` was changed here, and cannot be sent/, stderr)
   t.regex(stderr, /collect modified argument 1 in the job, but not locally/)
+  t.regex(stderr, /^append modified argument 1 .* 1 1$/m)
   t.regex(stderr, /collect modified the variable `found` in the job/)
   t.regex(stderr, /`store\.connection` was changed here, and cannot be sent/)
   t.regex(stderr, /`csv\.marker` belongs to a library/)
@@ -285,9 +293,9 @@ for call in listed.__wrapped__, listed:
 flat = numpy.zeros(4)
 @swarm.job
 def reads(part): return flat.sum() + part.sum()
-@swarm.job
+@swarm.job(strict=False)
 def apart(left, right): left += 1
-@swarm.job
+@swarm.job(strict=False)
 def writes(part): part += flat[0] + 1
 @swarm.job
 def pick(name): return [each in globals() for each in [name]]

@@ -43,7 +43,7 @@ for (const [caller, devices] of ['cpu cpu cpu', 'cpu cuda:0 cpu'].entries())
   })
 
 const ARGUMENTS = `
-@swarm.job
+@swarm.job(strict=False)
 def add(total, part, host):
     total += part
     return f"{total.device} {host.device} {total.tolist()}"

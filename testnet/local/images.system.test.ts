@@ -162,12 +162,12 @@ it(`${NEEDS} the entry point of an image gets each piece of a map, and never the
   t.deepEqual(saved.sort(), ['size-1', 'size-2'])
 })
 
-it(`${NEEDS} a piece finds no files of earlier pieces in the WORKDIR, and what is not returned is named`, async (t) => {
+it(`${NEEDS} a piece finds the image as it was sent, and what is not returned fails the map`, async (t) => {
   const main = `import os, sys
 for folder in ('/output', '/app/plots'): os.makedirs(folder, exist_ok=True)
 for path in ('/app/rows', '/app/own', '/output/lost', f'/tmp/own-{sys.argv[1]}', os.path.expanduser(f'~/own-{sys.argv[1]}')):
     with open(path, 'a') as file: file.write(sys.argv[1])
-print(open('/app/rows').read(), open('/app/own').read()[:3])
+print(open('/app/rows').read(), open('/app/own').read())
 `
   const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
   const image = join(stage.dir, 'appends.tar')
@@ -175,13 +175,13 @@ print(open('/app/rows').read(), open('/app/own').read()[:3])
   writeFileSync(image, savedImages('docker', [miniImage(layers, { config })], ['appends:1']))
   const output = stage.output()
   const flags = ['--name', 'appends', '--memory', '800MB', '--output', output, '--image', image]
-  const args = ['map', ...flags, '1..6', '--', '{}']
+  const args = ['map', ...flags, '1..3', '--', '{}']
   const { code, stdout, stderr } = await stage.start(stage.requester, args, stage.folder('')).ended
-  t.is(code, 0, stderr)
-  t.is(stdout, [1, 2, 3, 4, 5, 6].map((number) => `${number} own\n`).join(''))
-  for (const part of [/such as \/output\/lost:/, /changed \/app\/own of/]) t.regex(stderr, part)
+  t.is(code, 125, stderr)
+  t.is(stdout, [1, 2, 3].map((number) => `${number} own${number}\n`).join(''))
+  t.regex(stderr, /incomplete result: .*such as \/output\/lost:/)
   for (const area of ['swarm-home', 'swarm-tmp'])
-    t.deepEqual(readdirSync(join(output, 'files', area)).sort(), ['own-1', 'own-2', 'own-3', 'own-4', 'own-5', 'own-6'])
+    t.deepEqual(readdirSync(join(output, 'files', area)).sort(), ['own-1', 'own-2', 'own-3'])
 })
 
 it(`${NEEDS} an image file goes from the requester to the members of a job, which all get the same`, async (t) => {

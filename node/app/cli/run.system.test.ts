@@ -112,6 +112,23 @@ test('with --quiet, a run that went well still warns of a changed version and of
   t.regex(stderr, /^warning: packages differ .*: six 1\.17\.0 instead of 1\.16\.0\nwarning: .* restarted.*\n$/)
 })
 
+test('stdout with the output of two attempts fails a strict run, but not if only the last one printed', async (t) => {
+  for (const [offset, expected] of [
+    [4, 125],
+    [0, 0]
+  ] as const) {
+    const place = placeApart(t)
+    const node = await serveDouble(t, place.dataDir)
+    node.onSubmit = () => {
+      node.change({ strict: true, logParts: [0, offset].map((at) => ({ offset: at, members: MEMBERS })) })
+      play(node, outcome({}), 'one\none\ntwo\n')
+    }
+    const args = ['run', '--quiet', '--', 'python', 'train.py']
+    const { code, stderr } = await swarm(args, { cwd: place.workDir, env: place.env })
+    t.is(code, expected, stderr)
+  }
+})
+
 test('with --quiet, a run that went well still names what was left out of the upload', async (t) => {
   const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)

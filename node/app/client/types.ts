@@ -754,7 +754,7 @@ export interface JobState {
         warning: string
       }>
     | undefined
-  /** what is or may be wrong with the result; only the result also lists its missing files */
+  /** what is or may be wrong with the result; a job's missing files are listed only in its result */
   hazards?:
     | Array<{
         /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
@@ -1360,6 +1360,19 @@ export interface MapState extends WorkloadState {
   limitUnit?: string | undefined
   /** the command that it runs */
   command?: Array<string> | undefined
+  /** what is or may be wrong with the result; a job's missing files are listed only in its result */
+  hazards?:
+    | Array<{
+        /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
+        code: string
+        /** `acceptLoss` accepts what is missing, and `strict: false` what is wrong */
+        kind?: 'missing' | 'wrong' | undefined
+        path?: string | undefined
+        warning: string
+        /** whether a run that succeeded exits with 125 for it */
+        fails?: boolean | undefined
+      }>
+    | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string
@@ -1507,6 +1520,19 @@ export interface StudyState extends WorkloadState {
   limitUnit?: string | undefined
   /** the command that it runs */
   command?: Array<string> | undefined
+  /** what is or may be wrong with the result; a job's missing files are listed only in its result */
+  hazards?:
+    | Array<{
+        /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
+        code: string
+        /** `acceptLoss` accepts what is missing, and `strict: false` what is wrong */
+        kind?: 'missing' | 'wrong' | undefined
+        path?: string | undefined
+        warning: string
+        /** whether a run that succeeded exits with 125 for it */
+        fails?: boolean | undefined
+      }>
+    | undefined
   state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
   /** why it was stopped or failed, or empty */
   reason: string
@@ -3246,6 +3272,19 @@ export interface Operations {
       limitUnit?: string | undefined
       /** the command that it runs */
       command?: Array<string> | undefined
+      /** what is or may be wrong with the result; a job's missing files are listed only in its result */
+      hazards?:
+        | Array<{
+            /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */
+            code: string
+            /** `acceptLoss` accepts what is missing, and `strict: false` what is wrong */
+            kind?: 'missing' | 'wrong' | undefined
+            path?: string | undefined
+            warning: string
+            /** whether a run that succeeded exits with 125 for it */
+            fails?: boolean | undefined
+          }>
+        | undefined
       state: 'running' | 'interrupted' | 'completed' | 'stopped' | 'failed'
       /** why it was stopped or failed, or empty */
       reason: string
@@ -4141,7 +4180,7 @@ export interface Operations {
             warning: string
           }>
         | undefined
-      /** what is or may be wrong with the result; only the result also lists its missing files */
+      /** what is or may be wrong with the result; a job's missing files are listed only in its result */
       hazards?:
         | Array<{
             /** such as `missing-files`, `repeated-rows` or `unshared`; more codes may be added */

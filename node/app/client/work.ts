@@ -1,5 +1,6 @@
 /** The client's handles for maps, studies and services. */
 import { SwarmError } from '../../../protocol/errors.ts'
+import { acceptedWarnings, verdictText } from '../../jobs/hazards.ts'
 import { isSettled, rolloutFailure } from '../format/service.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { changesOfJobs, changeWarnings } from '../job-text/package-changes.ts'
@@ -43,7 +44,9 @@ function requireSuccess<State extends MapState | StudyState>(
   problemOf: (state: State) => string
 ): State {
   const problem =
-    finalState.state === 'completed' ? problemOf(finalState) : `it is ${finalState.state} ${finalState.reason}`.trim()
+    finalState.state === 'completed'
+      ? problemOf(finalState) || verdictText(finalState)
+      : `it is ${finalState.state} ${finalState.reason}`.trim()
   if (problem === '') return finalState
   throw new SwarmError('WorkError', 'ERR_NOT_COMPLETED', `${finalState.name}: ${problem}`)
 }
@@ -64,7 +67,7 @@ export function mapOf(client: ApiClient, name: string, warn: Warn): Work<MapStat
   const stop = async () => void (await responseJson(api.stop.$post({ param })))
   const wait = async () => {
     const finalState = await pollUntil({ now, next }, hasEnded)
-    warn(finalState.warnings)
+    warn([...(finalState.warnings ?? []), ...acceptedWarnings(finalState)])
     return requireSuccess(finalState, mapProblem)
   }
   return { name, state: now, wait, stop }
@@ -78,7 +81,7 @@ export function studyOf(client: ApiClient, name: string, warn: Warn): Work<Study
   const stop = async () => void (await responseJson(api.stop.$post({ param })))
   const wait = async () => {
     const finalState = await pollUntil({ now, next }, hasEnded)
-    warn(changeWarnings(await changesOfJobs(client, finalState.trials)))
+    warn([...changeWarnings(await changesOfJobs(client, finalState.trials)), ...acceptedWarnings(finalState)])
     return requireSuccess(finalState, studyProblem)
   }
   return { name, state: now, wait, stop }

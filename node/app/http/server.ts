@@ -63,7 +63,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const { dataDir } = await node.status()
   const workloadOptions = { node, dataDir, maxArchiveBytes: () => node.provider.view().settings.maxArchiveBytes }
   const studies = new Studies({ ...workloadOptions, python })
-  const maps = new Maps(workloadOptions)
+  const maps = new Maps({ ...workloadOptions, strict: options.strict })
   const steps = new Steps({ ...workloadOptions, maps })
   const services = new Services({ ...workloadOptions, webOrigins })
   const openAi = openAiRoutes({ node, services, dataDir })

@@ -70,13 +70,21 @@ export function cachedModelWarnings(job: Pick<JobView, 'cachedModels'> | undefin
   return job?.cachedModels?.map(({ warning }) => plain(warning)) ?? []
 }
 
-/** Prints all findings about a result, and the flags that accept those that fail its job. */
+/** Prints all findings about a job's result. */
 export function printFindings(err: Sink, result: JobResult | undefined): void {
-  printMissingOutputs(err, missingOutputs(result))
   printLeftBehind(err, result)
-  for (const warning of runWarnings(result)) warn(err, warning)
-  if (result?.outcome.cause !== EndCause.succeeded) return
-  for (const kind of new Set(failingHazards(result).flatMap((each) => each.kind ?? [])))
+  printHazards(err, result, result?.outcome.cause === EndCause.succeeded)
+}
+
+/** Prints the findings of a job or workload, and if it has succeeded otherwise, the flags that accept them. */
+export function printHazards(
+  err: Sink,
+  work: Pick<JobView, 'cachedModels' | 'hazards'> | undefined,
+  hasSucceeded: boolean
+): void {
+  printMissingOutputs(err, missingOutputs(work))
+  for (const warning of runWarnings(work)) warn(err, warning)
+  for (const kind of new Set(hasSucceeded ? failingHazards(work).flatMap((each) => each.kind ?? []) : []))
     err.line(`${err.colors.dim('→')} ${ACCEPTED_BY[kind].flag} accepts a result with ${kind} data`)
 }
 
@@ -104,11 +112,9 @@ export function printPackageChanges(err: Sink, changes: readonly string[] = []):
 }
 
 /** Warns about the ways in which a successful run differed from a local one, even with `--quiet`. */
-export function printDifferences(err: Sink, { job, logParts, sync }: JobView, result: JobResult | undefined): void {
+export function printDifferences(err: Sink, { sync }: JobView, result: JobResult | undefined): void {
   printPackageChanges(err, result?.packageChanges)
   for (const note of sync?.notes ?? []) warn(err, plain(note))
-  if (logParts?.some(({ offset }) => offset > 0) === true)
-    warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printFindings(err, result)
 }
 

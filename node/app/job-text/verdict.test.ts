@@ -1,12 +1,15 @@
-/** Every reader of a job's result gives the same verdict on each finding, and names the setting that accepts it. */
+/** Every reader of a job's result gives the same verdict on each finding. */
 import test from 'ava'
 import { outcomeOf } from '../../../protocol/messages/make.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 import { hazardsOf, withVerdict } from '../../jobs/hazards.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
-import { afterJob } from '../../workloads/pipelines/ends.ts'
+import { afterJob, afterMap } from '../../workloads/pipelines/ends.ts'
 import { readEnd } from '../cli/run/progress/end.ts'
+import { exitCodeOf as mapExitCode } from '../cli/map/map.ts'
+import { exitCodeOf as studyExitCode } from '../cli/tune/tune.ts'
 import { jobOf } from '../client/job.ts'
+import { mapOf } from '../client/work.ts'
 import type { ApiClient } from '../http/client.ts'
 
 interface Finding {
@@ -47,6 +50,11 @@ function clientOf(view: JobView, result: JobResult): ApiClient {
   } as unknown as ApiClient
 }
 
+/** A completed map or study with the same findings. */
+function workloadWith({ hazards }: JobResult): never {
+  return { state: 'completed', failed: 0, failures: [], best: 0, hazards } as never
+}
+
 const SUCCEEDS: Record<string, (view: JobView, result: JobResult) => boolean | Promise<boolean>> = {
   async 'swarm run'(view, result) {
     const options = { client: clientOf(view, result), job: view.job, left: new AbortController().signal }
@@ -56,7 +64,16 @@ const SUCCEEDS: Record<string, (view: JobView, result: JobResult) => boolean | P
     await jobOf(clientOf(view, result), view.job, () => {})
       .wait()
       .then(Boolean, () => false),
-  step: (view, result) => afterJob({} as never, view, result).phase === 'done'
+  step: (view, result) => afterJob({} as never, view, result).phase === 'done',
+  'swarm map': (_, result) => mapExitCode(workloadWith(result)) === 0,
+  'swarm tune': (_, result) => studyExitCode(workloadWith(result)) === 0,
+  'map step': (_, result) => afterMap({} as never, workloadWith(result)).phase === 'done',
+  async "client's map"(_, result) {
+    const client = { maps: { ':map': { $get: async () => Response.json(workloadWith(result)) } } }
+    return await mapOf(client as never, 'map', () => {})
+      .wait()
+      .then(Boolean, () => false)
+  }
 }
 
 for (const [title, { ends = {}, row, upload, passes, ...finding }] of Object.entries(FINDINGS))

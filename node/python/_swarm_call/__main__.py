@@ -86,16 +86,19 @@ def _run(function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
 
 def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     """Runs the function, and adds to `notes` how this differs from a local call."""
-    from _swarm_call import effects
+    from _swarm_call import effects, fingerprints
 
     notes["imported"] = effects.imported(call["compared"])
     before = effects.visible(function, args, kwargs, call["watched"])
     try:
-        return _run(function, args, kwargs)
+        value = _run(function, args, kwargs)
     finally:
         after = effects.visible(function, args, kwargs, call["watched"])
         notes["changed"] = [name for name in after if after[name] != before.get(name)]
         notes["has_views"] = call["has_views"]
+    known = [name for name in notes["changed"] if fingerprints.is_known(after[name])]
+    notes["unreturned"] = effects.unreturned(args, kwargs, known, value)
+    return value
 
 
 def _do_pieces(call: dict[str, Any]) -> None:

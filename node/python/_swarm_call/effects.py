@@ -46,9 +46,20 @@ def _outline(value: Any, depth: int) -> Any:
     return len(value), [_outline(each, depth - 1) for each in list(itertools.islice(items, _OUTLINE_ITEMS if depth else 0))]
 
 
-def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
+def unreturned(args: Sequence[Any], kwargs: Mapping[str, Any], changed: Sequence[str], value: Any) -> list[str]:
+    """The changed arguments that are no part of the returned value, so that the caller never sees their change."""
+    arguments = {name: each for name, each in _arguments(args, kwargs).items() if name in changed}
+    parts = fingerprints.parts_of(value) if arguments else set()
+    return [name for name, each in arguments.items() if id(each) not in parts]
+
+
+def _arguments(args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
     values = {f"argument {at}": each for at, each in enumerate(args, 1)}
-    values |= {f"the argument `{name}`": each for name, each in kwargs.items()}
+    return values | {f"the argument `{name}`": each for name, each in kwargs.items()}
+
+
+def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
+    values = _arguments(args, kwargs)
     if isinstance(function, functools.partial):
         values |= {f"argument {at} of the partial": each for at, each in enumerate(function.args, 1)}
         values = {f"the argument `{name}`": each for name, each in function.keywords.items()} | values

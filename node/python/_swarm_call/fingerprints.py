@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import hashlib
 import os
@@ -29,6 +30,25 @@ def of(value: Any) -> bytes:
             # It counts as changed.
             return os.urandom(16)
     return digest.digest()
+
+
+def is_known(fingerprint: bytes) -> bool:
+    """Whether `of` could read the value."""
+    return len(fingerprint) == hashlib.sha256().digest_size
+
+
+def parts_of(value: Any) -> set[int]:
+    """The identities of a value and of all that it holds."""
+    found = set()
+
+    class Finder(_Hasher):
+        def persistent_id(self, part: Any) -> None:
+            found.add(id(part))
+
+    with warnings.catch_warnings(), contextlib.suppress(Exception):
+        warnings.simplefilter("ignore")
+        Finder(types.SimpleNamespace(write=lambda _: None), protocol=5).dump(value)
+    return found
 
 
 def _flat(data: Any) -> Any:

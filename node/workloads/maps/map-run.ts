@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
 import { PiecePhase } from '../../../protocol/map/pieces.ts'
 import { wantedWorkers } from '../../../protocol/map/size.ts'
+import { type Acceptance, type Hazard, judge } from '../../jobs/hazards.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import type { Run } from '../base/runs.ts'
 import { SavedState } from '../base/saved-state.ts'
@@ -50,6 +51,7 @@ export interface MapRunOptions {
   setup: MapSetup
   /** Whether jobs from before a node restart may still be running. */
   isResumed: boolean
+  acceptance: Acceptance
   /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
@@ -70,6 +72,7 @@ export class MapRun implements Run<MapView> {
   readonly #resultWarnings: Set<string>
   /** Why the results are incomplete, if the program misbehaved after its loop over `swarm.pieces()`. */
   #loopProblem: string | undefined
+  readonly #findings: Hazard[]
   #isEnding = false
   /** The number of check results that are being compared. The map cannot end until it is 0. */
   #comparing = 0
@@ -87,6 +90,7 @@ export class MapRun implements Run<MapView> {
     this.#warnings = new Set(setup.warnings)
     const isReused = collector.outcomes.pieces.total(PiecePhase.done) > 0
     this.#resultWarnings = new Set(isReused ? setup.resultWarnings : [])
+    this.#findings = isReused ? [...(setup.findings ?? [])] : []
     this.#loopProblem = setup.loopProblem
     this.left = this.#closed.promise
     this.#spent = collector.outcomes.spent
@@ -125,6 +129,7 @@ export class MapRun implements Run<MapView> {
       onDropped: (warning) => {
         if (this.#warnings.size < MAX_WARNINGS) this.#warnings.add(warning)
       },
+      onMissing: (warning) => this.#addFinding({ code: 'missing-files', kind: 'missing', warning }),
       onLoopProblem: (problem) => {
         this.#loopProblem ??= problem
         // Persist it, because the worker that reported it is gone after a node restart.
@@ -176,7 +181,7 @@ export class MapRun implements Run<MapView> {
       workers,
       output,
       openedAt,
-      ...omitUndefined({ endedAt: end?.at, leftMs }),
+      ...omitUndefined({ endedAt: end?.at, leftMs, hazards: end?.hazards }),
       ...costView(this.#spent, remainingCosts),
       ...pricesOf(this.setup.job, this.setup),
       checked: this.#checker.compared,
@@ -211,14 +216,15 @@ export class MapRun implements Run<MapView> {
     // Wait for the jobs to end, or a script's next job would find these providers busy.
     if (isComplete) await this.#workers.ended(JOB_STOP_MS)
     for (const warning of await this.#workers.warnings()) this.#resultWarnings.add(warning)
-    for (const warning of [...this.#checker.disputeWarnings, ...this.#checker.skipWarnings])
-      this.#resultWarnings.add(warning)
+    for (const warning of this.#checker.skipWarnings) this.#resultWarnings.add(warning)
+    for (const warning of this.#checker.disputeWarnings) this.#addFinding({ code: 'disputed', kind: 'wrong', warning })
+    const hazards = this.#findings.length === 0 ? undefined : judge(this.#findings, this.#options.acceptance)
     if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0)
       this.#warnings.add(NOTHING_CHECKED_WARNING)
     const resultWarnings = [...this.#resultWarnings]
     const loopProblem = this.#loopProblem
     const { pieces, done, failed, failures, checked, redone, wrongProviders, warnings } = this.view
-    const checks = { checked, redone, wrongProviders }
+    const checks = { checked, redone, wrongProviders, hazards }
     const outcome =
       isComplete && loopProblem !== undefined ? { state: MapState.failed, reason: loopProblem } : { state, reason }
     const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, ...costView(this.#spent), ...checks }
@@ -250,6 +256,13 @@ export class MapRun implements Run<MapView> {
     this.#saveCost()
     await Promise.all([this.#collector.close(), this.#state.close()])
     this.#closed.resolve()
+  }
+
+  /** Saves it at once, because the worker that reported it may be gone after a node restart. */
+  #addFinding(finding: Hazard): void {
+    if (this.#findings.some(({ code }) => code === finding.code)) return
+    this.#findings.push(finding)
+    void this.#state.changeWithRetry((saved) => ({ ...saved, findings: this.#findings }))
   }
 
   #phaseOf(piece: number): PiecePhase {

@@ -8,6 +8,8 @@ import { secretsOfCall } from '../../files/archive/secret-search.ts'
 import { includedOf } from '../../files/archive/include/included.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
+import { resolveStrict } from '../../jobs/fields/strict.ts'
+import { failingHazards } from '../../jobs/hazards.ts'
 import { isStopping } from '../base/errors.ts'
 import { separatelyUploadedPaths, pricesOf } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -80,6 +82,8 @@ export interface MapsOptions {
   node: MapNode & PinningNode & RulesNode & HubNode
   dataDir: string
   maxArchiveBytes: () => number
+  /** The `strict` setting. Default: on */
+  strict?: boolean | undefined
 }
 
 /** Running maps are kept in memory. All others are read from disk. */
@@ -178,17 +182,22 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const job = await pinPrices(node, pinned, audience, previous?.job)
         // A digest of everything that determines a piece's result, except its input. Results are reused while it is the
         // same.
-        const identity = identityOf({ job, env, code }, sharedByPieces(plan))
+        const identityWith = (code: string): string =>
+          identityOf({ job: { ...job, acceptLoss: undefined }, env, code }, sharedByPieces(plan))
+        const identity = identityWith(code)
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
         // An update of Swarm changes the worker's files, but no result. So compare with the previous run's worker too.
         const identityWithPreviousWorker = async (): Promise<string | undefined> => {
           const previousWorker = { archive: folder.archive, paths: Object.keys(WORKER_FILES) }
           // A damaged archive matches nothing.
           const comparedCode = await codeWith(previousWorker).catch(() => undefined)
-          return comparedCode && identityOf({ job, env, code: comparedCode }, sharedByPieces(plan))
+          return comparedCode && identityWith(comparedCode)
         }
         const isFinished = previous?.end?.state === MapState.completed && previous.end.failed === 0
-        const isOutdated = isFinished && (hasUntrackedInputs(job) || (await hasMovedModels(node, folder.dir)))
+        // Nothing but new results can settle a failed check.
+        const isWrong = failingHazards(previous?.end).some(({ kind }) => kind === 'wrong')
+        const isOutdated =
+          isFinished && (isWrong || hasUntrackedInputs(job) || (await hasMovedModels(node, folder.dir)))
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&
@@ -219,8 +228,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         if (!hasSameIdentity)
           for (const file of ['journal', 'outputs', HUB_PINS_FILE]) await rm(join(folder.dir, file), { force: true })
         if (!hasSameIdentity) node.costs.remove(folder.workload)
-        const reused = hasSameIdentity ? previous : undefined
-        const saved = { ...setup, loopProblem: reused?.loopProblem, resultWarnings: reused?.resultWarnings }
+        const { loopProblem, resultWarnings, findings: kept } = (hasSameIdentity ? previous : undefined) ?? {}
+        const saved = { ...setup, loopProblem, resultWarnings, findings: kept }
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })
@@ -315,6 +324,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       folder,
       setup,
       isResumed,
+      acceptance: {
+        acceptsLoss: setup.job.acceptLoss,
+        strict: resolveStrict(setup.job, { strict: this.#options.strict ?? true })
+      },
       logs: this.#logsDir(setup.name),
       now: () => performance.now(),
       onChange: () => this.changes.tell()

@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 import { CommandField, DamagedField, WorkloadSchema } from '../base/schema.ts'
 import { MapState } from './state.ts'
+import { HazardsField } from '../../jobs/job-schema.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const WorkerSchema = z.object({
@@ -15,6 +16,7 @@ export const WorkerSchema = z.object({
 export const MapSchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
   command: CommandField,
+  hazards: HazardsField,
   state: z.enum(MapState),
   reason: z.string().describe('why it ended; empty while it runs, or if all pieces are done'),
   note: z.string().describe('what it waits for, or empty'),

@@ -3,6 +3,7 @@
  * durations.
  */
 import type * as z from 'zod'
+import type { Hazard } from '../../jobs/hazards.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
 import type { MapState } from './state.ts'
@@ -74,9 +75,11 @@ export interface MapSetup extends MapPlan {
    * as they are reused.
    */
   loopProblem?: string | undefined
+  /** The findings about piece results, one for each code. They are kept as long as those results are reused. */
+  findings?: Hazard[] | undefined
   /** Absent while it runs. */
   end?: PieceCounts &
-    Pick<MapView, 'failures' | 'spentMicro' | 'money' | 'checked' | 'redone' | 'wrongProviders'> & {
+    Pick<MapView, 'hazards' | 'failures' | 'spentMicro' | 'money' | 'checked' | 'redone' | 'wrongProviders'> & {
       state: Exclude<MapState, 'running'>
       reason: string
       at: number

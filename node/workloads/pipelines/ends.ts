@@ -83,7 +83,8 @@ export function afterMap(step: SavedStep, view: MapView): SavedStep {
   const { state, pieces, done, failed, failures } = view
   const ended = { ...step, pieces: { pieces, done, failed }, endedAt: Date.now() }
   if (state === MapState.stopped) return { ...ended, phase: StepPhase.stopped, reason: 'its map was stopped' }
-  if (state === MapState.completed && failed === 0) return { ...ended, phase: StepPhase.done }
+  if (state === MapState.completed && failed === 0)
+    return verdictText(view) === '' ? { ...ended, phase: StepPhase.done } : markFailed(ended, verdictText(view))
   const [firstFailure] = failures
   const firstFailureText =
     firstFailure === undefined ? '' : `, the first of them ${firstFailure.input}: ${firstFailure.reason}`

@@ -15,6 +15,7 @@ import { SavedState } from '../base/saved-state.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
+import { acceptedWarnings } from '../../jobs/hazards.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { afterJob, afterLostInput, afterMap, markFailed, isRetried, wasInterrupted } from './ends.ts'
 import { isWanted, stepOfInputs, dependenciesOf } from './order.ts'
@@ -239,7 +240,7 @@ export class StepRun implements Run<StepsView> {
     const initialView = (await maps.findStarted(step)) ?? (await begin())
     const view = await maps.waitForEnd(name, initialView, signal, () => this.#notify())
     if (view.state === MapState.running) return
-    await this.#warn(view.warnings ?? [])
+    await this.#warn([...(view.warnings ?? []), ...acceptedWarnings(view)])
     await this.#change(name, (current) => afterMap(current, view))
   }
 

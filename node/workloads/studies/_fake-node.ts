@@ -3,7 +3,7 @@
  */
 import { systemClock } from '../../core/clock.ts'
 import { EventLog, type LogEvent } from '../../core/events/events.ts'
-import type { JobSubmission, JobView } from '../../jobs/job.ts'
+import type { JobResult, JobSubmission, JobView } from '../../jobs/job.ts'
 import type { StudyNode } from './trial-jobs.ts'
 import { NO_DATASET_RULES, NO_SECRET_RULES } from '../../jobs/_no-dataset-rules.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
@@ -75,6 +75,13 @@ export class FakeNode implements StudyNode {
 
   async findJob(job: string): Promise<JobView> {
     return this.job(job)
+  }
+
+  /** The findings about the results of jobs. */
+  readonly hazards = new Map<string, JobView['hazards']>()
+
+  async result(job: string): Promise<JobResult> {
+    return { hazards: this.hazards.get(job) } as JobResult
   }
 
   async stop(job: string): Promise<void> {

@@ -4,6 +4,7 @@ import { TrialPhase } from '../../../protocol/tune/trial-phases.ts'
 import { all, Count } from '../../core/schema.ts'
 import { CommandField, DamagedField, WorkloadSchema } from '../base/schema.ts'
 import { StudyState } from './state.ts'
+import { HazardsField } from '../../jobs/job-schema.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
 export const Value = z.union([z.number(), z.string(), z.boolean()])
@@ -33,6 +34,7 @@ export const TrialSchema = z.object({
 export const StudySchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
   command: CommandField,
+  hazards: HazardsField,
   state: z.enum(StudyState),
   reason: z.string().describe('why it was stopped or failed, or empty'),
   note: z.string().describe('what it waits for, or else why it started anew, or empty'),

@@ -240,3 +240,18 @@ test("a trial's time begins when it gets a provider", async (t) => {
   const placedAt = Math.max(...node.jobs().map(({ startedAt = 0 }) => startedAt))
   t.true(Math.max(...trials.map((trial) => trial.placedAt ?? 0)) >= placedAt)
 })
+
+test('a trial whose result is incomplete fails its study, unless that is accepted', async (t) => {
+  const { node, make, submission } = setUp(t)
+  node.hazards.set(`j-${'0'.repeat(16)}`, [
+    { code: 'missing-files', kind: 'missing', warning: 'too large', fails: true }
+  ])
+  const studies = make()
+  const submitted = submission({ asha: undefined })
+  await studies.begin(submitted)
+  const view = await until(studies, isOver)
+  t.like(view, { state: 'completed', hazards: [{ code: 'failed-trials', fails: true }] })
+  t.regex(view.trials.find(({ phase }) => phase === 'failed')?.reason ?? '', /too large/)
+  const accepted = await studies.begin({ ...submitted, job: { ...submitted.job, acceptLoss: true } })
+  t.like(accepted, { state: 'completed', hazards: [{ fails: undefined }] })
+})

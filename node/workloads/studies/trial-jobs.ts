@@ -1,6 +1,7 @@
 /** Submits, follows and stops the jobs of a study's trials, and finds them again after a restart. */
 import { join } from 'node:path'
 import type { LogEvent } from '../../core/events/events.ts'
+import { verdictText } from '../../jobs/hazards.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { knownJob, SEARCH_MS } from '../base/program-job.ts'
@@ -20,7 +21,17 @@ import { isOwnerStop } from '../../../protocol/messages/owner-stop.ts'
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
   SwarmNode,
-  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers' | 'datasetRules' | 'costs'
+  | 'submit'
+  | 'jobs'
+  | 'job'
+  | 'findJob'
+  | 'result'
+  | 'stop'
+  | 'events'
+  | 'history'
+  | 'providers'
+  | 'datasetRules'
+  | 'costs'
 >
 
 export interface TrialJobsListener {
@@ -174,7 +185,13 @@ export class TrialJobs {
     const { outcome } = view ?? {}
     const end = outcome === undefined ? 'lost' : jobEnd(outcome)
     const detail = outcome === undefined ? 'the node no longer knows its job' : endDetail(outcome)
-    this.#options.listener.onEvent({ type: 'jobEnded', job, end, detail, byOwner: isOwnerStop(outcome) }, view)
+    const { node, listener } = this.#options
+    const event = { type: 'jobEnded', job, end, detail, byOwner: isOwnerStop(outcome) } as const
+    if (end !== 'succeeded') return listener.onEvent(event, view)
+    void node
+      .result(job)
+      .then(verdictText, ({ message }: Error) => `its result cannot be read: ${message}`)
+      .then((verdict) => listener.onEvent(verdict === '' ? event : { ...event, end: 'failed', detail: verdict }, view))
   }
 
   /** Catches up on the reports and ends of jobs from while the study was not running. */

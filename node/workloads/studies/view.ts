@@ -3,6 +3,7 @@
  */
 import type * as z from 'zod'
 import { bestTrial, lastValue, type StudyPlan, type Trial, totalTrialCount } from '../../../protocol/tune/study.ts'
+import { type Hazard, judge } from '../../jobs/hazards.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { omitUndefined } from '../../core/given.ts'
@@ -67,12 +68,25 @@ export function studyView(
     output,
     openedAt,
     trials,
-    ...omitUndefined({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
+    ...omitUndefined({
+      hazards: hazardsOf(trials, setup.job),
+      asha: plan.asha,
+      endedAt,
+      best: bestTrial(study)?.number
+    }),
     ...pricesOf(setup.job),
     command: setup.job.command,
     steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
     version
   }
+}
+
+/** The best of the other trials need not be the best of the search. */
+function hazardsOf(trials: readonly TrialView[], { acceptLoss }: ProgramJob): Hazard[] | undefined {
+  const failed = trials.filter(({ phase }) => phase === 'failed').length
+  if (failed === 0) return undefined
+  const warning = `${failed} of ${trials.length} trials failed`
+  return judge([{ code: 'failed-trials', kind: 'missing', warning }], { acceptsLoss: acceptLoss })
 }
 
 function waitReason(job: JobView | undefined): string | undefined {

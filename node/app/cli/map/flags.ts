@@ -32,7 +32,8 @@ export function addMapFlags<C extends Command>(map: C): C {
     ...mapFields,
     ...MACHINE_FIELDS,
     ...PROGRAM_FIELDS,
-    inPlace: JOB_FIELDS.inPlace
+    inPlace: JOB_FIELDS.inPlace,
+    acceptLoss: JOB_FIELDS.acceptLoss
   })
     .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')

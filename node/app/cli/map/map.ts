@@ -15,6 +15,8 @@ import { type Output, printJson, processOutput, warn } from '../../terminal/outp
 import { commandWords } from '../../submit/command-words.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { excludeFromUploads } from '../../../files/ignored-results.ts'
+import { failingHazards } from '../../../jobs/hazards.ts'
+import { printHazards } from '../../job-text/summary.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { ifGiven, readAs, readInteger } from '../../submit/job/values.ts'
 import { createSteps } from '../../format/steps.ts'
@@ -178,6 +180,7 @@ async function follow(client: ApiClient, output: Output, initialView: MapView, i
         printNewWarnings(view)
         printJson(output, view)
       } else err.line(summary(err, { ...view, prices: undefined, warnings: newWarnings(view) }))
+      printHazards(err, view, view.state === MapState.completed)
       // Print the results only to a pipe or file, since they could flood a terminal.
       if (!output.json && !output.out.isTerminal) await printResults(output, view)
       return exitCodeOf(view)
@@ -191,8 +194,9 @@ async function printResults({ out }: Output, { output }: MapView): Promise<void>
   for await (const part of file.createReadStream() as AsyncIterable<Buffer>) out.write(part)
 }
 
-/** 0 if all pieces are done, and 1 if some have failed. */
-function exitCodeOf({ state, failed }: MapView): number {
-  if (state === MapState.stopped) return ExitCode.stopped
-  return state === MapState.completed && failed === 0 ? ExitCode.ok : 1
+/** 1 if pieces have failed. */
+export function exitCodeOf(view: MapView): number {
+  if (view.state === MapState.stopped) return ExitCode.stopped
+  if (view.state !== MapState.completed || view.failed > 0) return 1
+  return failingHazards(view).length === 0 ? ExitCode.ok : ExitCode.badResult
 }

@@ -31,6 +31,7 @@ export function addTuneCommands(program: Command): void {
         "providers that may see the trials: mine, friends, friends' names, attested, or anyone (overrides the file)"
     },
     strict: { kind: JOB_FIELDS.strict.kind, meaning: JOB_FIELDS.strict.meaning },
+    acceptLoss: { kind: JOB_FIELDS.acceptLoss.kind, meaning: 'succeed even if trials have failed or lack files' },
     inPlace: { kind: JOB_FIELDS.inPlace.kind, meaning: JOB_FIELDS.inPlace.meaning },
     forget: { kind: JOB_FIELDS.forget.kind, meaning: JOB_FIELDS.forget.meaning },
     ...Object.fromEntries(

@@ -11,6 +11,7 @@ import { type Output, printJson, warn } from '../../terminal/output.ts'
 import {
   cachedModelWarnings,
   missingOutputs,
+  printHazards,
   printMissingOutputs,
   printPackageChanges
 } from '../../job-text/summary.ts'
@@ -76,6 +77,7 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
   else output.out.line(studySummary(output.out, view))
   const best = view.trials.find(({ number }) => number === view.best)
   if (best?.job === undefined) return
+  printHazards(output.err, view, view.state === 'completed')
   const result = await responseJson(client.jobs[':job'].result.$post({ param: { job: best.job }, json: {} })).catch(
     () => undefined
   )

@@ -13,6 +13,7 @@ import { type Output, warn } from '../../terminal/output.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { excludeFromUploads } from '../../../files/ignored-results.ts'
+import { failingHazards } from '../../../jobs/hazards.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
@@ -122,9 +123,11 @@ async function followStudy(
   })
 }
 
-/** 0 if there is a best trial, 1 if programs failed, and otherwise the code for why the study could not continue. */
-function exitCodeOf({ state, best, trials }: StudyView): number {
-  if (state === StudyState.completed && best !== undefined) return ExitCode.ok
+/** The verdict if there is a best trial, 1 if programs failed, and otherwise the code for why the study could not continue. */
+export function exitCodeOf(view: StudyView): number {
+  const { state, best, trials } = view
+  if (state === StudyState.completed && best !== undefined)
+    return failingHazards(view).length === 0 ? ExitCode.ok : ExitCode.badResult
   if (state === StudyState.stopped) return ExitCode.stopped
   if (trials.some(({ startedAt, phase }) => startedAt !== undefined && phase === 'failed')) return 1
   return trials.some(({ providers }) => providers.length > 0) ? ExitCode.lost : ExitCode.notStarted

@@ -23,7 +23,15 @@ export interface TuneFlags
   extends UnsetFlag,
     Pick<
       RunFlags,
-      'noDeputy' | 'strict' | 'inPlace' | 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'
+      | 'noDeputy'
+      | 'strict'
+      | 'acceptLoss'
+      | 'inPlace'
+      | 'requirements'
+      | 'repository'
+      | 'gitHistory'
+      | 'include'
+      | 'shellEnv'
     > {
   maxTrials?: string
   maxPrice?: string
@@ -68,6 +76,7 @@ export function studyBody(
     only,
     forget,
     strict,
+    acceptLoss: flags.acceptLoss,
     inPlace,
     requirements,
     repository,

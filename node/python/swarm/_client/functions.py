@@ -160,8 +160,14 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
     ended = _outcome_in(paths) or _unpack_again(job)
     if ended is None:
         raise JobError(job)
-    notices.say(notices.after(ended, job.name, computed or {}))
     value = read(ended, paths[0] if paths else None)
+    if ended.get("unreturned") and job.view.get("strict"):
+        names = "".join(filter(str.isprintable, ", ".join(map(str, ended["unreturned"]))))
+        advice = "return it, or change a copy. strict=False accepts that, and this error's `value` is what it returned"
+        error = JobError(job, f"{job.name} modified {names} in the job, but not locally: {advice}")
+        error.value = value
+        raise error
+    notices.say(notices.after(ended, job.name, computed or {}))
     job._outcome = ended
     # A confined node must not choose what root deletes.
     if job._is_awaited and not place.is_confined():

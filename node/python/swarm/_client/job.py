@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 U = TypeVar("U")
-_ACCEPTED_BY = {"missing": "accept_loss=True", "wrong": "strict=False"}
 
 
 class Job(Generic[T]):
@@ -132,12 +131,9 @@ class Job(Generic[T]):
 
     def _check_result(self, result: dict[str, Any]) -> None:
         """Raises the node's verdict on a job that has succeeded."""
-        failing = [each for each in result.get("hazards", ()) if each.get("fails")]
-        if not failing or self.state != "succeeded":
-            return notices.say(notices.of_missing(self.id, result))
-        text = "; ".join(f"incomplete result: {each['warning']}" if each.get("kind") == "missing" else each["warning"] for each in failing)
-        fields = " and ".join(field for kind, field in _ACCEPTED_BY.items() if any(each.get("kind") == kind for each in failing))
-        raise JobError(self, f"{self.id}: {text}" + (fields and f". To accept that, pass {fields}"))
+        if self.state == "succeeded" and (verdict := notices.verdict(result)):
+            raise JobError(self, f"{self.id}: {verdict}")
+        notices.say(notices.of_missing(self.id, result))
 
     def _error(self, text: str) -> JobError:
         return JobError(self, text)
@@ -162,6 +158,9 @@ class Job(Generic[T]):
 
 class JobError(RuntimeError):
     """Raised when a job does not succeed. The `job` attribute gives access to its log and files."""
+
+    # What a function has returned, if it failed only for an argument that it changed.
+    value: Any = None
 
     def __init__(self, job: Job[Any], text: str = "") -> None:
         self.job = job

@@ -218,6 +218,9 @@ class _Run:
                 continue
             if self._is_checked and view["state"] != "completed":
                 raise RuntimeError(f"{self.name} ended before its results were checked: {view['reason'] or view['state']}")
+            if verdict := notices.verdict(view):
+                raise RuntimeError(f"{self.name}: {verdict}")
+            notices.say(each["warning"] for each in view.get("hazards", ()))
             # Before its first result, the file may be that of an earlier map in the same folder.
             if view["done"] > 0 and os.path.exists(path):
                 with open(path, "rb") as file:

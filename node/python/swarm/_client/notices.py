@@ -23,6 +23,7 @@ _SETTER = re.compile(
 )
 # Without a configuration, `logging` drops these messages.
 _LOGS = {"info", "debug"}
+_ACCEPTED_BY = {"missing": "accept_loss=True", "wrong": "strict=False"}
 _said: set[str] = set()
 
 
@@ -97,6 +98,14 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
 def of_run(view: Mapping[str, Any]) -> Iterator[str]:
     yield from (model["warning"] for model in view.get("cachedModels", ()))
     yield from (hazard["warning"] for hazard in view.get("hazards", ()) if hazard.get("kind") != "missing")
+
+
+def verdict(view: Mapping[str, Any]) -> str:
+    """Why the node counts a job's result or a map as failed, although its program succeeded. Empty if it does not."""
+    failing = [(each.get("kind"), each["warning"]) for each in view.get("hazards", ()) if each.get("fails")]
+    text = "; ".join(f"incomplete result: {warning}" if kind == "missing" else warning for kind, warning in failing)
+    fields = " and ".join(field for kind, field in _ACCEPTED_BY.items() if kind in dict(failing))
+    return "".join(filter(str.isprintable, text)) + (fields and f". To accept that, pass {fields}")
 
 
 def of_missing(job: str, result: Mapping[str, Any]) -> Iterator[str]:

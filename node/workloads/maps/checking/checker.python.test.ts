@@ -26,16 +26,16 @@ for piece in swarm.pieces():
   t.notRegex(String(view.warnings), /different results/)
 })
 
-test('a difference that no third provider settles is reported, also by a re-run', async (t) => {
-  const { begin, ended } = setUp(t)
+test('a difference that no third provider settles fails the map, and its results are not reused', async (t) => {
+  const { node, begin, ended } = setUp(t)
   // Each provider has a working directory of its own.
   const command = ['sh', '-c', 'sleep 0.1; echo "$PWD"']
   await begin(['1..30'], command, { check })
-  const { checked, warnings } = await ended()
-  const expected = checked > 0 ? /different results for \d+ pieces?, such as piece \d+/ : /compared no results/
-  t.regex(String(warnings), expected)
-  await begin(['1..30'], command, { check })
-  t.regex(String((await ended()).warnings), expected)
+  const { checked, warnings, hazards } = await ended()
+  if (checked === 0) return void t.regex(String(warnings), /compared no results/)
+  t.like(hazards, [{ code: 'disputed', kind: 'wrong', fails: true }])
+  node.room = 1
+  t.is((await begin(['1..30'], command, { check })).done, 0)
 })
 
 test('a map with one provider says that nothing was checked', async (t) => {

@@ -65,6 +65,8 @@ class Worker:
         self.since = 0.0
         self.results = []
         self.count = 0
+        # Whether a piece has changed files that cannot be reset, so that the next one needs a new worker.
+        self.is_spent = False
 
     # What the node asks for
 
@@ -107,7 +109,7 @@ class Worker:
                 self.news.wait(until - time.monotonic())
         for result in gone:
             shutil.rmtree(folder(result["piece"]), ignore_errors=True)
-        if self.results and self.waiting:
+        if self.results and self.waiting and not self.is_spent:
             time.sleep(GATHER_S)
         with self.news:
             answer, size = [], 0
@@ -120,12 +122,13 @@ class Worker:
             state = {"worker": self.id, "waiting": list(self.waiting), "running": running, "results": answer}
             # There can be more results than fit into one answer.
             state["answered"] = [result["piece"] for result in self.results]
+            state["spent"] = self.is_spent and len(answer) == len(self.results)
         return state
 
     # The program
 
     def work(self):
-        while True:
+        while not self.is_spent:
             with self.news:
                 while not self.waiting:
                     self.news.wait()
@@ -139,6 +142,7 @@ class Worker:
                 result = {"exit": 1, "log": f"this provider could not process the piece: {error!r}"}
             with self.news:
                 piece, self.current = self.current, None
+                self.is_spent = self.runner.is_spent
                 if piece.get("dropped"):
                     shutil.rmtree(folder(number), ignore_errors=True)
                     continue

@@ -65,6 +65,11 @@ class Workspace:
         self._outside: dict[str, int | None] = {}
         self._last_outside: list[str] = []
 
+    @property
+    def has_lasting_changes(self) -> bool:
+        """Whether a piece has changed a file of the image or of the job's setup, whose first content is gone."""
+        return bool(self._prepared) or any(self._in_image.values())
+
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
         # Changes are found under their real paths, so an input in a linked folder would pass for a result.
@@ -174,13 +179,14 @@ class Workspace:
                 names.setdefault(path, os.path.relpath(path, self._start))
         return [names[path] for path in inside if path in names]
 
-    def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> dict[str, list[dict[str, Any]]]:
+    def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> dict[str, Any]:
         """Moves all results into `folder`, and lists their files and folders. Of `open_logs`, it copies what is new. Raises OSError."""
         # A file that a piece has changed is that piece's result.
         self._setup = {path: info for path, info in self._setup.items() if path not in open_logs and self._is_setup(path)}
         written = self.results() if self._is_setup_in_results else self.written()
         files: list[dict[str, Any]] = []
         try:
+            missing = self._left_in_image()
             self._name_left_behind(warnings)
             if len(written) > MAX_FILES:
                 raise OSError(f"it wrote {len(written)} files, and the limit is {MAX_FILES}: pack them into an archive")
@@ -219,19 +225,7 @@ class Workspace:
         if self._last_outside:
             # Or a quick edit by the next piece would not show.
             time.sleep(TICK_S)
-        kept_changes = [file.path for file in written if self._in_image.get(file.path) is not None]
-        if kept_changes:
-            warnings.append(
-                f"a piece has changed {kept_changes[0]} of the image, and later pieces of its worker see the change: "
-                "write to the working directory or to $SWARM_OUTPUT"
-            )
-        prepared = [file.name for file in written if file.path in self._prepared]
-        if prepared:
-            warnings.append(
-                f"a piece has changed {prepared[0]} of the job's setup, and later pieces of its worker see the change: "
-                "write to another file"
-            )
-        return {"files": files, "folders": folders}
+        return {"files": files, "folders": folders, "missing": missing}
 
     def _folders_of(self, written: list[Written]) -> list[dict[str, Any]]:
         """The empty folders that this piece has made, and the parents of all its results."""
@@ -247,16 +241,17 @@ class Workspace:
         is_inside = path.startswith(f"{self._start}/")
         return path[len(self._start) + 1 :] if is_inside else f"repository{path[len(self._work) :]}"
 
+    def _left_in_image(self) -> list[str]:
+        paths = (f"/{name}" for name, _ in image.changed(self._workdir, "/", root="")) if self._workdir else ()
+        returned = tuple(os.path.join(root, "") for root in (self._workdir, *self._outside_folders()))
+        if not (elsewhere := sorted(path for path in paths if not path.startswith(returned))):
+            return []
+        return [
+            f"files outside the image's WORKDIR are not returned, such as {', '.join(elsewhere[:MAX_NAMED])}: "
+            "write results to the working directory or to $SWARM_OUTPUT"
+        ]
+
     def _name_left_behind(self, warnings: list[str]) -> None:
-        if self._workdir and not self._has_named_outside:
-            paths = (f"/{name}" for name, _ in image.changed(self._workdir, "/", root=""))
-            returned = tuple(os.path.join(root, "") for root in (self._workdir, *self._outside_folders()))
-            if elsewhere := sorted(path for path in paths if not path.startswith(returned)):
-                self._has_named_outside = True
-                warnings.append(
-                    f"files outside the image's WORKDIR are not returned, such as {', '.join(elsewhere[:MAX_NAMED])}: "
-                    "write results to the working directory or to $SWARM_OUTPUT"
-                )
         if not (self._returns_outside or self._has_named_outside) and (file := next(self._in_home_and_tmp(), None)):
             self._has_named_outside = True
             area, _, name = file.name.partition("/")

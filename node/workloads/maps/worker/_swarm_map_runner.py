@@ -60,6 +60,10 @@ class Runner:
         self._has_late_result = False
         self._has_results = False
 
+    @property
+    def is_spent(self) -> bool:
+        return self._workspace.has_lasting_changes
+
     def run(self, piece: dict[str, Any], folder: str) -> dict[str, Any]:
         """Does a piece, and leaves its output and its files in `folder`."""
         turn = Turn(piece, folder)

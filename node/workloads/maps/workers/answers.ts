@@ -67,6 +67,10 @@ export interface WorkerState {
   answers: PieceResult[]
   /** Warnings for the user about how the program ran. */
   warnings: string[]
+  /** Says which files of these results are not returned. */
+  missing: string[]
+  /** Whether these are its last results, because a piece has changed files that it cannot reset. */
+  isSpent: boolean
   /** Whether the program continued its loop over `swarm.pieces()` after one of these results. */
   loops: boolean
 }
@@ -124,7 +128,7 @@ function textsIn(value: unknown): string[] {
  */
 export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState {
   const end = body.indexOf(LINE_FEED)
-  const { worker, waiting, running, results, answered } = tryParseJsonObject(body.subarray(0, end)) ?? {}
+  const { worker, waiting, running, results, answered, spent } = tryParseJsonObject(body.subarray(0, end)) ?? {}
   if (typeof worker !== 'string' || !Array.isArray(waiting) || !Array.isArray(results))
     throw new Error('the worker sent no state')
   const pieceIn = (id: unknown): number => {
@@ -156,7 +160,9 @@ export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState 
   const ids = [running, ...waiting, ...(Array.isArray(answered) ? answered : results.map(({ piece }) => piece))]
   const warnings = results.flatMap((result: Record<string, unknown>) => textsIn(result['warnings']))
   const loops = results.some((result: Record<string, unknown>) => result['loops'] === true)
-  return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings, loops }
+  const missing = results.flatMap((result: Record<string, unknown>) => textsIn(result['missing']))
+  const has = ids.flatMap((id) => (id === null ? [] : pieceIn(id)))
+  return { worker, has, answers, warnings, missing, isSpent: spent === true, loops }
 }
 
 function fileIn({ path, bytes, mode, mtimeMs, ofWorker }: Record<string, unknown>): WrittenFile {

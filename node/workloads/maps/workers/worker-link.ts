@@ -73,6 +73,10 @@ export interface WorkerLinkOptions {
   /** Called if a piece cannot be sent, for example because its file is gone. */
   onNoInput: (piece: number, reason: string) => void
   onWarning: (warning: string) => void
+  /** Called if a piece has written files that are not returned. */
+  onMissing: (warning: string) => void
+  /** Called once the worker's last results are stored, if it takes no more pieces. */
+  onSpent: () => void
   /** Called if the program's behavior after its loop over `swarm.pieces()` makes the results incomplete. */
   onLoopProblem: (problem: string) => void
   /** Called if the worker is reachable, but requests to it keep failing. */
@@ -107,7 +111,7 @@ export class WorkerLink {
 
   /** Polls the worker for results until the signal aborts. Never rejects. */
   async pollResults(): Promise<void> {
-    const { signal, list, onHello, onAnswers, onWarning, isWanted } = this.#options
+    const { signal, list, onHello, onAnswers, onWarning, onMissing, onSpent, isWanted } = this.#options
     for (let after = 0; !signal.aborted; ) {
       const polledAt = performance.now()
       try {
@@ -125,6 +129,7 @@ export class WorkerLink {
         }
         this.#usesLoop ||= state.loops
         for (const warning of state.warnings) onWarning(warning)
+        for (const warning of state.missing) onMissing(warning)
         const downloaded: DownloadedResult[] = []
         let lastResultNumber = after
         try {
@@ -138,6 +143,7 @@ export class WorkerLink {
           after = lastResultNumber
         }
         this.#downloadFailures.clear()
+        if (state.isSpent) return onSpent()
         const remainingMs = polledAt + MIN_POLL_INTERVAL_MS - performance.now()
         if (state.answers.length > 0 && remainingMs > 0) await this.#pause(remainingMs)
       } catch (error) {

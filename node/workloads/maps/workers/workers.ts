@@ -54,7 +54,10 @@ export interface Origin {
 export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'contestedLease' | 'logs' | 'findJob'>
 
 export interface WorkersOptions
-  extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
+  extends Pick<
+    WorkerLinkOptions,
+    'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onMissing' | 'onLoopProblem'
+  > {
   /** Called with a warning when a worker is dropped. Other workers take over its pieces. */
   onDropped: (warning: string) => void
   node: MapNode
@@ -287,6 +290,13 @@ export class Workers {
       signal: disconnect.signal,
       command: setup.job.command,
       onWarning: this.#options.onWarning,
+      onMissing: this.#options.onMissing,
+      onSpent: () => {
+        dispatcher.takeBack(replica.id, dispatcher.has(replica.id))
+        dispatcher.drain(replica.id)
+        void replica.leave()
+        onChange()
+      },
       onLoopProblem: this.#options.onLoopProblem,
       onBroken: (reason) => this.#dropWorker(linked, reason),
       onHello: (reportedPieces) => {

@@ -2,7 +2,7 @@
 import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
 import { causeText } from '../../../../core/text/end-cause.ts'
 import type { HolderView } from '../../../../jobs/audit/holder.ts'
-import { failingHazards } from '../../../../jobs/hazards.ts'
+import { failingHazards, type Hazard, judge } from '../../../../jobs/hazards.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import type { ExampleCounts } from '../../../../workloads/fine-tuning/example-counts.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
@@ -47,6 +47,8 @@ export interface EndOptions {
    * `isRawLog`.
    */
   stderr?: Sink | undefined
+  /** What only this command knows about the result. */
+  findings?: Hazard[]
 }
 
 /** See `endJson` for the fields that `--json` prints. */
@@ -68,7 +70,7 @@ export interface JobEnd {
 
 /** Waits for the result of a job that has ended. Prints nothing. */
 export async function readEnd(
-  { client, job, left }: EndOptions,
+  { client, job, left, findings = [] }: EndOptions,
   endedView: JobView,
   wasCanceledAsUnreachable: boolean
 ): Promise<JobEnd> {
@@ -76,6 +78,8 @@ export async function readEnd(
   if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
   const param = { job }
   const result = await responseJson(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
+  if (result !== undefined && findings.length > 0)
+    result.hazards = [...(result.hazards ?? []), ...judge(findings, endedView)]
   const { receipts, events, view: latest } = await responseJson(client.jobs[':job'].story.$get({ param }))
   // Use the latest cost, since a receipt can arrive after the job has ended.
   const view = { ...endedView, cost: latest.cost }

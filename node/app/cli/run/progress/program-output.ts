@@ -2,6 +2,8 @@
  * Extracts the program's own output from a job's log, byte for byte, so that it can be piped. The log also contains
  * notes: status messages that the provider inserts.
  */
+import { fstatSync } from 'node:fs'
+import type { Hazard } from '../../../../jobs/hazards.ts'
 import { GAP_PATTERN, LogCursor, MAX_GAP_LINE_BYTES, MISSING_END_LINE } from '../../../../core/text/log-gap.ts'
 import { StreamSplitter } from '../../../../files/logs/log-marks.ts'
 import {
@@ -69,6 +71,13 @@ export function byStream(stdout: LogPrinter, stderr: LogPrinter): LogPrinter {
   }
 }
 
+/** A file or a pipe takes stdout as a result. A socket, as of a service manager, takes it as a log, unless `isQuiet`. */
+export function repeatedOutput(isQuiet: boolean): Hazard {
+  const warning =
+    'the program was restarted, so stdout has the output of every attempt. Let it write a file, or add 2>&1 for a log'
+  return { code: 'repeated-output', warning, ...((isQuiet || !fstatSync(1).isSocket()) && { kind: 'wrong' }) }
+}
+
 /** Detects whether a log with stream markers may lack some of the program's stdout. */
 export class StdoutGaps {
   readonly #cursor = new LogCursor()
@@ -78,6 +87,11 @@ export class StdoutGaps {
 
   constructor(hasRanks: boolean) {
     this.#ranks = hasRanks ? new StreamSplitter((bytes, isStderr) => this.#scan(bytes, isStderr)) : undefined
+  }
+
+  /** How much of the log has been read. */
+  get offset(): number {
+    return this.#cursor.offset
   }
 
   get hasGap(): boolean {

@@ -16,7 +16,7 @@ import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
 import { GiveUpWatch } from './give-up.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
-import { byStream, programOutput, StdoutGaps } from './program-output.ts'
+import { byStream, programOutput, repeatedOutput, StdoutGaps } from './program-output.ts'
 import { createProgress } from './progress.ts'
 import { printJobDetached } from '../../../job-text/summary.ts'
 import { Outage } from './outage.ts'
@@ -79,12 +79,23 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   // The log of an earlier submission mixes stdout and stderr, so a file must not pass for the program's stdout.
   const form = options.ownsJob === true || (output.err.isBrief === true && logSink.isTerminal) ? 'brief' : 'labelled'
-  const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
+  /** Where in the log the bytes begin that are being printed, and where those with the first stdout began. */
+  let offset = 0
+  let firstStdoutOffset = Infinity
+  const stdout: Sink = {
+    ...clearingSink,
+    write(bytes) {
+      firstStdoutOffset = Math.min(firstStdoutOffset, offset)
+      clearingSink.write(bytes)
+    }
+  }
+  const merged = options.isRawLog === true ? rawPrinter(stdout) : jobLogPrinter(clearingSink, () => latest, form)
   const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(clearing(stderr)))
   // Piped output is a result, so a gap in it is a failure.
   const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
   const printer: LogPrinter = {
     write(bytes) {
+      offset = piped?.offset ?? 0
       piped?.advance(bytes)
       streams.write(bytes)
     },
@@ -119,7 +130,9 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     options.onEnded?.()
     meter.show(view)
     throwIfRefused(view)
-    const exitCode = await finish(options, view, outage.hasCanceled)
+    const hasRepeated = piped !== undefined && view.logParts?.some((part) => part.offset > firstStdoutOffset) === true
+    const findings = hasRepeated ? [repeatedOutput(stderr !== output.err)] : []
+    const exitCode = await finish({ ...options, findings }, view, outage.hasCanceled)
     if (piped?.hasGap !== true) return exitCode
     output.err.line(
       'the output is incomplete: it was printed faster than it was read. Write it to a file in $SWARM_OUTPUT'
