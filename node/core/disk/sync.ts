@@ -59,7 +59,7 @@ export async function syncAll(folder: string, paths: ReadonlyArray<string | Buff
 }
 
 /** Runs `sync -f`, because Node.js has no syncfs(2). Resolves with false if that is unavailable or fails. */
-async function syncFileSystem(folder: string): Promise<boolean> {
+export async function syncFileSystem(folder: string): Promise<boolean> {
   if (process.platform !== 'linux') return false
   return await promisify(execFile)('sync', ['-f', '--', folder]).then(
     () => true,

@@ -2,8 +2,9 @@
  * The record of a lease whose program may have written files. If the node dies, its next start finds the record in the
  * lease's folder, and packs those files instead of deleting them. The next release may read it.
  */
-import { rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { syncFileSystem } from '../../core/disk/sync.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import type { LevelName } from '../../machine/privileged/isolation.ts'
 import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
@@ -11,6 +12,7 @@ import type { Limits } from '../../machine/privileged/verbs.ts'
 import type { ResultFolders } from '../runtime/pack-output.ts'
 
 const FILE = 'packing.json'
+const SYNC_DELAY_MS = 2000
 
 export interface PackingRecord {
   level: LevelName
@@ -24,9 +26,13 @@ export interface InterruptedLease extends PackingRecord {
   packing?: Promise<void>
 }
 
-/** It is not synced, which would delay every job. The kernel writes it within half a minute. */
+/**
+ * The record and the job's uploaded files are synced a little later, so that the shortest jobs do not pay for it. Until
+ * then, a power cut can lose what the program has synced.
+ */
 export function writePackingRecord(folder: string, record: PackingRecord): void {
   writeFileSync(join(folder, FILE), JSON.stringify(record), { mode: 0o600 })
+  setTimeout(() => existsSync(join(folder, FILE)) && void syncFileSystem(folder), SYNC_DELAY_MS).unref()
 }
 
 /** Undefined if there is none, or if a power cut has left it empty. */

@@ -1,5 +1,6 @@
 /** The resources that this process holds for one job: network, internet link, sandbox and open sockets. */
 import { statSync } from 'node:fs'
+import type { FileHandle } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT, JOB_HOME } from './mounts/attach.ts'
@@ -35,7 +36,7 @@ import type { Queue } from './queues.ts'
 import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
-import { fillWork } from './sandbox/work-folder.ts'
+import { fillWork, releaseWork } from './sandbox/work-folder.ts'
 import { changeUser } from './system-files.ts'
 import { isAlive } from './host/process-table.ts'
 import { isWithin } from './host/within.ts'
@@ -70,6 +71,7 @@ export class Job {
   #egress: EgressLink | undefined
   readonly #inputPipe = new InputPipe()
   #sandbox: Sandbox | undefined
+  #workOverlay: FileHandle | undefined
   #tunnel: JobTunnel | undefined
   /** Sandbox folders that already have a mount attached. */
   readonly #attached = new Set<string>()
@@ -231,7 +233,7 @@ export class Job {
     await this.#attachOnce('/work', async ({ init, spec: { workDir } }) => {
       using openPaths = this.#openPaths()
       const sent = openPaths.directory('workDir', workDir)
-      await fillWork({ names: this.names, uid: this.record.uid, init, sent, attacher, exec })
+      this.#workOverlay = await fillWork({ names: this.names, uid: this.record.uid, init, sent, attacher, exec })
     })
   }
 
@@ -380,7 +382,7 @@ export class Job {
       this.#tunnel?.close(),
       this.#inputPipe.close(),
       this.#killSandbox()
-    ])
+    ]).finally(() => this.#workOverlay && releaseWork(this.#workOverlay))
   }
 
   /**

@@ -156,8 +156,8 @@ def prepare_overlay(folder, names, lower, uid):
 def make_overlay(folder, lower, uid):
     """Mounts an overlay whose files all belong to the user. What changes goes to `changes` in the folder."""
     prepare_overlay(folder, ("changes", "scratch", "lower"), lower, uid)
-    # Otherwise the unmount syncs the host's whole disk, for files that are deleted next. The price: fsync does nothing.
-    return work_overlay("lower", "changes", "scratch", uid, volatile=True)
+    # It is not volatile, since a synced checkpoint must survive a power cut. `work-folder.ts` defers its slow unmount.
+    return work_overlay("lower", "changes", "scratch", uid)
 
 
 def work_overlay(lower, upper, scratch, uid, **more):

@@ -1,10 +1,10 @@
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { mountProblem } from '../mounts/attach.ts'
-import { run } from '../host/command.ts'
+import { findTool, run, runUnchecked } from '../host/command.ts'
 import { leftovers } from '../_leftovers.ts'
 
 const reason = (await unavailableReason()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')
@@ -109,6 +109,29 @@ overlaid(
     t.true(((await sandboxes.privileged.diskUsageMib(name)) ?? 0) >= 5, 'what the job makes counts as its own')
   }
 )
+
+const hasLoops = existsSync('/dev/loop-control') && findTool('mkfs.ext4') !== undefined
+const powerCut = hasLoops ? overlaid : test.serial.skip
+
+powerCut('[needs an overlay, loop devices, mkfs.ext4] a synced file survives a power cut', async (t) => {
+  const onDisk = new Sandboxes('y', 'disk')
+  const { path } = onDisk.state
+  for (const folder of ['disk', 'after']) mkdirSync(join(path, folder))
+  await run(['mkfs.ext4', '-q', join(path, 'image'), '16M'])
+  await run(['mount', '-o', 'loop', join(path, 'image'), join(path, 'disk')])
+  try {
+    const { name } = await onDisk.create()
+    await onDisk.sh(name, 'cd /work; echo epoch 40 | dd of=last.pt conv=fsync')
+    // The image has only what has reached the device.
+    copyFileSync(join(path, 'image'), join(path, 'cut'))
+    await run(['mount', '-o', 'loop', join(path, 'cut'), join(path, 'after')])
+    const { stdout } = await runUnchecked(['cat', join(path, 'after/jobs', name, 'changes/last.pt')])
+    await run(['umount', join(path, 'after')])
+    t.is(stdout, 'epoch 40\n')
+  } finally {
+    await onDisk.close(() => run(['umount', join(path, 'disk')]))
+  }
+})
 
 real(`${NEEDS} on a disk without overlays, such as that of a container, programs have a copy`, async (t) => {
   const inContainer = new Sandboxes('x', 'merged')

@@ -3,7 +3,8 @@
  * stores the job's changes in the job's own folder. If the kernel or disk does not support that, the job's user copies
  * the files inside the sandbox.
  */
-import { chmodSync, mkdirSync, statSync } from 'node:fs'
+import { chmodSync, constants, mkdirSync, statSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
 import { join } from 'node:path'
 import type { Attacher } from '../mounts/attach.ts'
@@ -13,6 +14,7 @@ import { giveToJob } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import type { ProcessId } from '../host/process-table.ts'
+import { Queue } from '../queues.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
 /**
@@ -22,6 +24,11 @@ import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 const NOT_READY_MODE = 0o1755
 
 const COPY_SCRIPT = 'exec 2>&1; cp -a /sent/. /work && chmod 0755 /work'
+
+/** By then a small result has been sent and the job's files have been deleted, so the sync competes with neither. */
+const UNMOUNT_DELAY_MS = 1000
+/** Each unmount blocks a thread of Node's small pool. */
+const unmounts = new Queue()
 
 /** Arguments of bwrap for an empty `/work` that belongs to root. */
 export function workArguments(names: Names): string[] {
@@ -43,12 +50,17 @@ export interface WorkFolder {
   exec: (spec: ExecSpec) => Promise<SandboxProcess>
 }
 
-/** Puts the uploaded files into `/work`, owned by the job's user. */
-export async function fillWork({ names, uid, init, sent, attacher, exec }: WorkFolder): Promise<void> {
+/**
+ * Puts the uploaded files into `/work`, owned by the job's user. Unmounting an overlay syncs the host's whole disk, and
+ * the sandbox's exit would wait for that. So this returns a handle that keeps the overlay alive until `releaseWork`.
+ */
+export async function fillWork(folder: WorkFolder): Promise<FileHandle | undefined> {
+  const { names, uid, init, sent, attacher, exec } = folder
   // An interrupted job has left its copy.
-  if ((statSync(hostWorkDirOf(names)).mode & 0o7777) !== NOT_READY_MODE) return
+  if ((statSync(hostWorkDirOf(names)).mode & 0o7777) !== NOT_READY_MODE) return undefined
   try {
     await attacher.call('attach_work', init, names.folder, sent, uid)
+    return await open(`/proc/${init.pid}/root/work`, constants.O_DIRECTORY | constants.O_NOFOLLOW).catch(() => undefined)
   } catch (error) {
     // A copy would lack what an interrupted job wrote to its overlay.
     if (namesIn(join(names.folder, 'changes')).length > 0) throw error
@@ -63,7 +75,13 @@ export async function fillWork({ names, uid, init, sent, attacher, exec }: WorkF
     copy.stdin.end()
     const [output, { code }] = await Promise.all([copy.stdout === undefined ? '' : text(copy.stdout), copy.exited])
     if (code !== 0) throw new PrivilegedError('attach-failed', `cannot copy the job's files: ${lastLines(output)}`)
+    return undefined
   }
+}
+
+/** Unmounts the overlay of an ended sandbox in the background. */
+export function releaseWork(overlay: FileHandle): void {
+  setTimeout(() => void unmounts.run(() => overlay.close()).catch(() => {}), UNMOUNT_DELAY_MS).unref()
 }
 
 function hostWorkDirOf({ folder }: Names): string {
