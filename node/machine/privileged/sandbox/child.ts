@@ -53,8 +53,9 @@ function joinCgroups(procsFiles: string[], argv: string[]): [string, ...string[]
 
 /** A program to run in a sandbox, as the job's user. */
 export interface Program
-  extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task' | 'stdin'>,
+  extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'stdin'>,
     Pick<StartSpec, 'stdout' | 'stderr'> {
+  task?: ExecSpec['task'] | 'first'
   uid: number
   /** The user's supplementary groups. */
   groups?: readonly number[]

@@ -11,9 +11,9 @@ environment and takes its confirmation, and descriptor 4 gives it the filter of 
 With `userns` it is root only in a user namespace, and starts in a copy of the host's mount namespace. It becomes the job's user
 by joining the user namespace of descriptor 5.
 
-The task is `run`, `feed`, which runs it with a pipe on stdin, `find`, which only looks for the program, or `serve`. Then the program is a file of Swarm's on the host whose
-function `main` runs here, and its arguments are further folders with modules. It imports everything before, so the job's root
-folder needs no Python.
+The task is `run`, `first` for a sandbox's first program, `feed`, which runs it with a pipe on stdin, `find`, which only looks for
+the program, or `serve`. Then the program is a file of Swarm's on the host whose function `main` runs here, and its arguments are
+further folders with modules. It imports everything before, so the job's root folder needs no Python.
 """
 
 # `signal` would import `enum`, which takes a quarter of this program's time.
@@ -55,6 +55,16 @@ def prctl(what, option, *args):
 def start_time(pid):
     with open(f"/proc/{pid}/stat", "rb") as file:
         return file.read().rpartition(b")")[2].split()[19].decode()
+
+
+def start_pids_at_random() -> None:
+    """Every new PID namespace counts from 1, so a resumed program would overwrite the files that it named after its pids."""
+    try:
+        with open("/proc/sys/kernel/pid_max", "rb") as limit, open("/proc/sys/kernel/ns_last_pid", "wb", buffering=0) as last:
+            last.write(b"%d" % (int.from_bytes(os.urandom(4), "big") % int(limit.read())))
+    except OSError:
+        # A kernel without CONFIG_CHECKPOINT_RESTORE, or a container with a read-only /proc/sys.
+        pass
 
 
 def is_shared(pid, name):
@@ -232,6 +242,8 @@ def fork_and_wait(input_pipe: "int | None") -> None:
 
 def main(level, task, pid, started, root, user, groups, folder, *argv):
     fork_and_wait(make_input_pipe() if task == "feed" else None)
+    if task == "first":
+        start_pids_at_random()
     module = load(*argv) if task == "serve" else None
     try:
         if level == "userns":

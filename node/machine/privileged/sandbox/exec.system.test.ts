@@ -23,6 +23,11 @@ real(`${NEEDS} a program without input can open /dev/stdin`, async (t) => {
   await destroy()
 })
 
+real(`${NEEDS} the same program gets other process IDs in another sandbox`, async (t) => {
+  const pids = await Promise.all([1, 2, 3].map(async () => (await sandboxes.sh((await sandboxes.create()).name, 'echo $$')).output))
+  t.true(new Set(pids).size > 1, pids.join())
+})
+
 real(`${NEEDS} the signal that ends a program is reported as that signal`, async (t) => {
   const { name, destroy } = await sandboxes.create()
   for (const signal of ['TERM', 'INT', 'KILL', 'PIPE', 'SEGV', 'USR1'])

@@ -61,7 +61,7 @@ export async function launch(
   }
   try {
     const init = await readInit(bwrapProcess.pipes[INFO_FD - ARGS_FD] as Duplex)
-    const started = await enter(cgroups, names, init, firstProgram)
+    const started = await enter(cgroups, names, init, { ...firstProgram, task: 'first' })
     const program = started.program()
     const running = sandboxProcess(started, program, init)
     const exited = Promise.allSettled([running.exited])
