@@ -1,5 +1,6 @@
 import test from 'ava'
 import { EndCause } from '../messages/messages.ts'
+import { outcomeOf } from '../messages/make.ts'
 import { blob, finish, leadOf, leaseEnd, loseLead, others, peersOf, refusal, result } from './_messages.ts'
 import { JOB, Script, specOf } from './_script.ts'
 
@@ -307,6 +308,23 @@ test('a lead that comes back takes no files of others from the result', (t) => {
     ['p1', 'p2']
   )
 })
+
+for (const moment of ['during', 'after'])
+  test(`a member that comes back ${moment} the download of a failed job's result still brings its files`, (t) => {
+    const script = new Script().running(['p1', 'p2'])
+    const lead = leadOf(script)
+    const [other = ''] = others(script)
+    const fetched = (): unknown => script.report({ type: 'resultFetched', job: JOB, attempt: 1, missing: [] })
+    const outcome = outcomeOf(EndCause.providerLost, '', other)
+    script.receive(lead, { ...result(script), outcome, outputs: [{ peer: lead, name: lead, blob }], holders: [lead] })
+    if (moment === 'after') fetched()
+    script.receive(other, leaseEnd(script, other, { output: blob, cause: EndCause.restarted }))
+    if (moment === 'during') fetched()
+    const fetches = script.effects.filter((effect) => effect.type === 'fetchResult')
+    t.deepEqual(fetches.flatMap(({ outputs }) => outputs.map(({ peer }) => peer)).sort(), ['p1', 'p2'])
+    fetched()
+    t.like(script.job(), { state: 'ended', missing: [], awaitsFiles: undefined, outcome: { cause: outcome.cause } })
+  })
 
 test('missing files are requested again once soon and then every minute, in which their host may restart', (t) => {
   const script = new Script().running(['p1'])

@@ -133,7 +133,8 @@ export function onResultFetched(transition: Transition, report: Extract<Report, 
   const shouldRetry = hasSource(job, report.missing, removedHolders) && report.isFinal !== true
   if (job.awaitsFiles === true && !shouldRetry) {
     transition.record({ type: 'requester/filesCame', job: job.job, attempt: job.attempt, missing: report.missing })
-    return acknowledgeResult(transition, transition.job(job.job))
+    acknowledgeResult(transition, transition.job(job.job))
+    return takeLateOutputs(transition, job.job)
   }
   if (job.state !== JobState.fetching) return
   const gang = gangOf(job)
@@ -164,6 +165,24 @@ export function acceptResult(transition: Transition, job: Job, missing: Output[]
   if (job.result === undefined || gangOf(job) === undefined) return
   endJob(transition, job.job, checkedOutcome(job, job.result, missing), { result: job.result, missing, awaitsFiles })
   if (!awaitsFiles) acknowledgeResult(transition, job)
+  takeLateOutputs(transition, job.job)
+}
+
+/** Adds to a failed job's result the outputs of members that came back too late for it. The lead sends its own Result. */
+export function takeLateOutputs(transition: Transition, id: JobId): void {
+  const job = transition.job(id)
+  const gang = gangOf(job)
+  const { outcome, attempt } = job
+  if (gang === undefined || outcome === undefined || outcome.cause === EndCause.succeeded) return
+  // A download in progress would not get them. Its end calls this again.
+  if (job.awaitsFiles === true || (job.result === undefined && job.again === true)) return
+  const log = { sha256: '', sizeBytes: 0 }
+  const { result = { type: 'result', job: id, attempt, outcome, outputs: [], log, holders: [] } } = job
+  const late = salvagedOutputs(job, gang).filter(({ peer }) => peer !== gang.driver && !isReturned(gang.lost?.[peer]))
+  const { outputs } = restrictToMembers(job, { ...result, outputs: [...result.outputs, ...late] })
+  if (outputs.every(({ peer }) => result.outputs.some((known) => known.peer === peer))) return
+  transition.record({ type: 'requester/resultCame', job: id, attempt, result: { ...result, outputs } })
+  fetchResult(transition, transition.job(id))
 }
 
 function acknowledgeResult(transition: Transition, job: Job): void {

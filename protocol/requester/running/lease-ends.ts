@@ -2,7 +2,7 @@
 import { EndCause, type LeaseEnd, type AttemptRef, type Signed } from '../../messages/messages.ts'
 import { pairOf } from '../apart.ts'
 import { failAttempt, outcomeFields } from '../attempt.ts'
-import { attemptOver, endUnrunnable, salvageWhenDone } from './finishing.ts'
+import { attemptOver, endUnrunnable, salvageWhenDone, takeLateOutputs } from './finishing.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isFinalFault, isHardFailure } from '../outcome.ts'
@@ -71,6 +71,8 @@ function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Si
       return onLeadAnswer(transition, message)
     case JobState.salvaging:
       return salvageWhenDone(transition, job.job)
+    case JobState.ended:
+      return takeLateOutputs(transition, job.job)
     default:
       return undefined
   }
