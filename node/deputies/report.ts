@@ -16,6 +16,7 @@ export const DeputyReportSchema = z.object({
   at: Count.describe("when the deputy wrote it, by the host's clock"),
   peer: z.string().max(128).describe("the deputy's peer ID"),
   isBusy: z.boolean().describe('whether work waits or runs'),
+  isReceiving: z.boolean().optional().describe("whether a job's result is on its way to the deputy"),
   unfinished: z.array(NamedWorkSchema).optional().describe('the work that waits or runs'),
   nextDeletionAt: Count.optional().describe('when the next result is due, collected or not'),
   uncollected: z

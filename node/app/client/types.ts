@@ -4541,6 +4541,8 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** whether a job's result is on its way to the deputy */
+                  isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{
@@ -4633,6 +4635,8 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** whether a job's result is on its way to the deputy */
+                  isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{
@@ -4737,6 +4741,8 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** whether a job's result is on its way to the deputy */
+                  isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{

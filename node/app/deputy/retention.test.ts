@@ -32,7 +32,8 @@ async function deputy(t: ExecutionContext) {
   const answer = (method: string, { pathname, searchParams }: URL): unknown => {
     const [, , kind, id] = pathname.split('/')
     const name = searchParams.get('name')
-    if (kind === 'status') return { activeJobs: [], pendingDeletions: node.pendingDeletions }
+    const activeJobs = node.jobs.filter(({ phase }) => phase === 'finishing').map(({ job }) => job)
+    if (kind === 'status') return { activeJobs, waitingJobs: [], pendingDeletions: node.pendingDeletions }
     if (id === undefined)
       return {
         jobs: node.jobs.filter((job) => job.name === (name ?? job.name)),
@@ -284,4 +285,12 @@ test('the report names unfinished work, and says when a collected result is due'
   })
   node.now = START_AT + 14 * DAY_MS
   t.is((await retention().review()).nextDeletionAt, START_AT + 28 * DAY_MS)
+})
+
+test('the report says when a result is on its way', async (t) => {
+  const { retention, addJob } = await deputy(t)
+  const job = addJob('train', 0, { phase: 'running' })
+  t.is((await retention().review()).isReceiving, undefined)
+  job.phase = 'finishing'
+  t.true((await retention().review()).isReceiving)
 })

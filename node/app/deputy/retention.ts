@@ -69,7 +69,7 @@ export class Retention {
    */
   async review(
     keepsUntil = 0
-  ): Promise<Pick<DeputyReport, 'isBusy' | 'unfinished' | 'nextDeletionAt' | 'uncollected'>> {
+  ): Promise<Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'unfinished' | 'nextDeletionAt' | 'uncollected'>> {
     return await this.#change(async (ledger, save) => {
       const now = this.#now()
       const all = await this.#work.list()
@@ -81,6 +81,7 @@ export class Retention {
       const deletions = folders.filter((folder) => !due.includes(folder)).map((folder) => deletionTime(folder, now))
       return {
         isBusy: await this.#isBusy(all),
+        ...((await this.#work.isReceiving()) && { isReceiving: true }),
         unfinished: all
           .filter(({ endedAt }) => endedAt === undefined)
           .map(({ kind, id, name }) => ({ kind, id, name })),

@@ -94,6 +94,16 @@ export class NodeWork {
     return { hasJobs: activeJobs.length > 0, hasDeletions: pendingDeletions > 0 }
   }
 
+  /** Whether a job's program has ended, and its result has yet to arrive. */
+  async isReceiving(): Promise<boolean> {
+    const { activeJobs, waitingJobs } = await responseJson(this.#client.status.$get())
+    for (const job of activeJobs.filter((each) => !waitingJobs.includes(each))) {
+      const { phase } = await responseJson(this.#client.jobs[':job'].$get({ param: { job } }))
+      if (phase === JobPhase.finishing) return true
+    }
+    return false
+  }
+
   /** The work that `--after REFERENCE` or `job:REFERENCE` means. */
   async named(reference: string, isId: boolean): Promise<WorkId | undefined> {
     const query = {

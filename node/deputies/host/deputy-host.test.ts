@@ -42,7 +42,7 @@ class Bench {
   onFault = (error: unknown): void => this.#t.fail(String(error))
   isOnline = false
   startError: string | undefined
-  work: Pick<DeputyReport, 'isBusy' | 'uncollected' | 'nextDeletionAt'> = { isBusy: false, uncollected: [] }
+  work: Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'uncollected' | 'nextDeletionAt'> = { isBusy: false, uncollected: [] }
   host: DeputyHost
   readonly #t: ExecutionContext
   #service: PeerService = () => {}
@@ -391,6 +391,24 @@ test('beyond its quota, a deputy loses its network, and then runs only for its u
   writeFileSync(join(home, 'result'), Buffer.alloc(2 * 2 ** 20, 1))
   await bench.pass(MINUTE_MS)
   t.is(bench.sandboxes.size, 1, 'it has time to make room')
+})
+
+test('a result beyond the quota arrives whole, unless its user can make room', async (t) => {
+  const bench = new Bench(t)
+  bench.work = { isBusy: true, isReceiving: true, uncollected: [] }
+  await bench.use()
+  const home = join(bench.config.dataDir, 'deputies/anna/home')
+  mkdirSync(home)
+  writeFileSync(join(home, 'partial'), Buffer.alloc(3 * 2 ** 20, 1))
+  const isOnlineWith = async (work: Partial<Bench['work']>): Promise<boolean> => {
+    bench.work = { ...bench.work, ...work }
+    await bench.pass(MINUTE_MS)
+    return bench.isOnline
+  }
+  for (const _ of [1, 2, 3]) t.true(await isOnlineWith({}))
+  t.false(await isOnlineWith({ uncollected: [{ kind: 'job', id: 'j', name: 'train', deletesAt: 14 * DAY_MS }] }))
+  t.true(await isOnlineWith({ uncollected: [] }))
+  t.false(await isOnlineWith({ isReceiving: false }))
 })
 
 test('a deputy with a damaged record says why it waits, and is deleted if its user never returns', async (t) => {

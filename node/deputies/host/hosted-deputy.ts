@@ -5,6 +5,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Queue } from '../../core/queues.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import { settleWithin } from '../../core/waiting.ts'
+import { DEFAULT_RESULT_BYTES } from '../../files/result-limit.ts'
 import type { Facilities } from '../../jobs/hosted/facilities.ts'
 import { type Mandate, needsRestart } from '../../jobs/projects/mandate.ts'
 import { deleteFolder } from '../../machine/privileged/host/remove-folder.ts'
@@ -34,6 +35,8 @@ const GRACE_MS = 3 * DAY_MS
  */
 const OFFLINE_FACTOR = 1.25
 const STOPPED_FACTOR = 1.5
+/** The largest result, as an archive and unpacked. */
+const IN_TRANSIT_BYTES = 2 * DEFAULT_RESULT_BYTES
 /** How long a deputy beyond `STOPPED_FACTOR` may take to unpack a result, and to delete downloaded ones. */
 const CLEANUP_MS = 2 * MINUTE_MS
 const NO_MANDATE = "it waits for its user's machine"
@@ -307,7 +310,10 @@ export class HostedDeputy {
   }
 
   #exceeds(factor: number): boolean {
-    return this.#record.usedBytes > this.#quotaBytes * factor
+    const { usedBytes, report } = this.#record
+    // Nobody can download a part of a result. So if its user has nothing else to download, one may arrive whole.
+    const mayReceive = report?.isReceiving === true && report.uncollected.every(({ deletesAt }) => deletesAt <= report.at)
+    return usedBytes > this.#quotaBytes * factor + (mayReceive && factor > 1 ? IN_TRANSIT_BYTES : 0)
   }
 
   #save(changes: Partial<DeputyRecord>): void {
