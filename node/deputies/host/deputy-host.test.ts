@@ -42,7 +42,10 @@ class Bench {
   onFault = (error: unknown): void => this.#t.fail(String(error))
   isOnline = false
   startError: string | undefined
-  work: Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'uncollected' | 'nextDeletionAt'> = { isBusy: false, uncollected: [] }
+  work: Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'uncollected' | 'nextDeletionAt'> = {
+    isBusy: false,
+    uncollected: []
+  }
   host: DeputyHost
   readonly #t: ExecutionContext
   #service: PeerService = () => {}

@@ -312,7 +312,8 @@ export class HostedDeputy {
   #exceeds(factor: number): boolean {
     const { usedBytes, report } = this.#record
     // Nobody can download a part of a result. So if its user has nothing else to download, one may arrive whole.
-    const mayReceive = report?.isReceiving === true && report.uncollected.every(({ deletesAt }) => deletesAt <= report.at)
+    const mayReceive =
+      report?.isReceiving === true && report.uncollected.every(({ deletesAt }) => deletesAt <= report.at)
     return usedBytes > this.#quotaBytes * factor + (mayReceive && factor > 1 ? IN_TRANSIT_BYTES : 0)
   }
 

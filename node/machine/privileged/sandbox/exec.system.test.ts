@@ -24,7 +24,9 @@ real(`${NEEDS} a program without input can open /dev/stdin`, async (t) => {
 })
 
 real(`${NEEDS} the same program gets other process IDs in another sandbox`, async (t) => {
-  const pids = await Promise.all([1, 2, 3].map(async () => (await sandboxes.sh((await sandboxes.create()).name, 'echo $$')).output))
+  const pids = await Promise.all(
+    [1, 2, 3].map(async () => (await sandboxes.sh((await sandboxes.create()).name, 'echo $$')).output)
+  )
   t.true(new Set(pids).size > 1, pids.join())
 })
 

@@ -60,7 +60,9 @@ export async function fillWork(folder: WorkFolder): Promise<FileHandle | undefin
   if ((statSync(hostWorkDirOf(names)).mode & 0o7777) !== NOT_READY_MODE) return undefined
   try {
     await attacher.call('attach_work', init, names.folder, sent, uid)
-    return await open(`/proc/${init.pid}/root/work`, constants.O_DIRECTORY | constants.O_NOFOLLOW).catch(() => undefined)
+    return await open(`/proc/${init.pid}/root/work`, constants.O_DIRECTORY | constants.O_NOFOLLOW).catch(
+      () => undefined
+    )
   } catch (error) {
     // A copy would lack what an interrupted job wrote to its overlay.
     if (namesIn(join(names.folder, 'changes')).length > 0) throw error
