@@ -142,6 +142,7 @@ test('protected paths and obstacles are kept, each with its reason', async (t) =
     'bare/objects': '/',
     data: '-> ../elsewhere',
     alias: '-> file',
+    '.gitignore': 'file\nfolder\n',
     file: 'old',
     'folder/a': 'old'
   })
@@ -169,6 +170,42 @@ test('protected paths and obstacles are kept, each with its reason', async (t) =
   const before = readTree(machine.home)
   t.deepEqual(reasons(machine, await job.apply()), { ...expected, tools: 'search-path', hooks: 'git', out: 'unsafe' })
   t.deepEqual(readTree(machine.home), before)
+})
+
+const RETYPED: Record<string, [before: Tree, after: Tree]> = {
+  'a file becomes a directory': [{ state: 'old' }, { 'state/deep/done': 'new' }],
+  'a file becomes an empty directory': [{ state: 'old' }, { state: '/' }],
+  'a directory becomes a file': [{ 'state/done': 'old' }, { state: 'new' }],
+  'a directory becomes a link': [{ 'state/done': 'old' }, { state: '-> first', 'first/done': 'new' }]
+}
+
+for (const [title, [before, after]] of Object.entries(RETYPED))
+  test(`${title}, unless the user has edited the old one`, async (t) => {
+    using machine = new Machine(before)
+    const job = await machine.run([{ ...after, 'swarm-deleted.txt': 'state/done\n' }])
+    await job.apply({ confirm: async () => false })
+    t.like(readTree(machine.project), before)
+    for (const _ of ['once', 'again']) t.deepEqual(reasons(machine, await job.apply()), {})
+    t.deepEqual(readTree(machine.project), after)
+    await job.undo()
+    t.deepEqual(readTree(machine.project), before)
+
+    const edited = Object.fromEntries(Object.keys(before).map((name) => [name, 'mine']))
+    writeTree(machine.project, edited)
+    t.deepEqual(Object.values(reasons(machine, await job.apply())), ['changed'])
+    t.like(readTree(machine.project), edited)
+  })
+
+test('hard links are applied, and a later job that changes only one name is not', async (t) => {
+  using machine = new Machine()
+  const first = await machine.run([{ run: '1' }])
+  fs.linkSync(join(first.folders[0]!, 'run'), join(first.folders[0]!, 'latest'))
+  await first.apply()
+  fs.appendFileSync(join(machine.project, 'run'), '2')
+  t.deepEqual(readTree(machine.project), { run: '12', latest: '12' })
+  t.deepEqual(reasons(machine, await (await machine.run([{ run: '123' }])).apply()), { run: 'hard-link' })
+  await (await machine.run([{ run: '4', latest: '5' }])).apply()
+  t.deepEqual(readTree(machine.project), { run: '4', latest: '5' })
 })
 
 test('a project may lie below a hidden directory, but the home as a project keeps its hidden files', async (t) => {

@@ -52,6 +52,8 @@ export interface Facts extends Surroundings {
   removed: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
   pinned: ReadonlySet<string>
+  /** The uploaded files with another uploaded name that has not returned. The job had two separate copies. */
+  hardLinked: ReadonlySet<string>
 }
 
 /** A yes to a question, for a path and all below it. */
@@ -73,6 +75,7 @@ export type KeepReason =
   | 'through-link'
   | 'other-type'
   | 'other-owner'
+  | 'hard-link'
   | 'unsafe'
   | 'unconfirmed'
   | 'failed'
@@ -92,8 +95,48 @@ export interface Decision extends Returned {
   local: Local | undefined
 }
 
-/** Returns one decision for each path. */
+/** Returns one decision for each path. One that becomes or stops being a directory has its deletion first. */
 export function planApply(facts: Facts): Decision[] {
+  const retyped = retypedEntries(facts)
+  if (retyped.size === 0) return decideEach(facts)
+  const retypedAt = (path: string): string | undefined => [...parentsOf(path), path].find((step) => retyped.has(step))
+  const isInTheWay = (file: Returned): boolean => isDeletion(file) && retypedAt(file.path) !== undefined
+  const plan = [
+    ...decideEach({ ...facts, returned: [...retyped.values(), ...facts.returned.filter(isInTheWay)] }),
+    ...decideEach({
+      ...facts,
+      local: new Map([...facts.local].filter(([path]) => retypedAt(path) === undefined)),
+      removed: new Set([...facts.removed].filter((path) => retypedAt(path) === undefined)),
+      returned: facts.returned.filter((file) => !isInTheWay(file))
+    })
+  ]
+  // The old entry goes only if the new one comes, and the reverse.
+  return [...Map.groupBy(plan, ({ path }) => retypedAt(path))].flatMap(([path, group]): Decision[] => {
+    if (path === undefined) return group
+    const reason = group.find(({ action }) => action === 'keep')?.reason
+    const questions = [...new Set(group.flatMap((file) => file.questions))]
+    if (reason === undefined) return group.map((file) => ({ ...file, questions }))
+    const added = group.filter((file) => !isDeletion(file))
+    return added.map((file) => ({ ...file, action: 'keep', reason: file.reason ?? reason, questions: [] }))
+  })
+}
+
+/** The deletion of each uploaded file that the job has replaced with a directory, or the reverse. */
+function retypedEntries({ returned, local }: Facts): Map<string, Returned> {
+  const deletions = new Map<string, Returned>()
+  const add = (path: string, type: EntryType): void => {
+    const entry = local.get(path)
+    if (entry?.type === type && entry.sentVersion !== undefined)
+      deletions.set(path, { path, from: '', type, version: '', mode: 0, mtimeMs: 0 })
+  }
+  const entries = returned.filter((file) => !isDeletion(file))
+  for (const { path, type } of entries) add(path, type === 'folder' ? 'file' : 'folder')
+  for (const folder of new Set(entries.map(({ path }) => dirname(path))))
+    for (const path of [...parentsOf(folder), folder]) add(path, 'file')
+  return deletions
+}
+
+function decideEach(facts: Facts): Decision[] {
   const protection = new Protection(facts)
   const byPath = Map.groupBy(facts.returned, ({ path }) => path)
   const parents = new Set(facts.returned.flatMap((file) => (isDeletion(file) ? [] : parentsOf(file.path))))
@@ -180,6 +223,7 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
   if (isOtherType && !isDeletion(file)) return 'other-type'
   if (local.isChanged) return 'changed'
+  if (facts.hardLinked.has(path) && !isDeletion(file)) return 'hard-link'
   return facts.pinned.has(path) ? 'pinned' : undefined
 }
 

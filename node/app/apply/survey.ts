@@ -13,6 +13,8 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 import { type Baseline, isAsSent, readBaseline } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
+  hasLinkAbove,
+  inodeOf,
   linkVersion,
   namesIn,
   parentsOf,
@@ -80,8 +82,17 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     codeFolders: codeFoldersOf(local, record, written),
     approvals: readApprovals(dataDir, record, result.providers),
     removed: new Set(result.isRequested ? [] : returned.flatMap((file) => (isRemoved(file) ? file.path : []))),
-    pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing))
+    pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing)),
+    hardLinked: hardLinkedOf(existing, baseline)
   }
+}
+
+function hardLinkedOf(returned: readonly string[], baseline: Baseline): Set<string> {
+  const linked = returned.filter((path) => baseline.has(path) && inodeOf(path) !== undefined)
+  if (linked.length === 0) return new Set()
+  const paths = new Set(returned)
+  const others = new Set([...baseline.keys()].flatMap((path) => (paths.has(path) ? [] : (inodeOf(path) ?? []))))
+  return new Set(linked.filter((path) => others.has(inodeOf(path) ?? '')))
 }
 
 async function realPathsOf(paths: readonly string[]): Promise<string[]> {
@@ -114,11 +125,11 @@ async function returnedIn(folder: string, { dataDir, record, signal }: ResultToA
   return returned
 }
 
-/** A job can delete only what it has got. */
+/** A job can delete only what it has got. Behind a link, the same path is another file. */
 async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Baseline): Promise<Returned[]> {
   return (await readDeleted(folder)).flatMap((name) => {
     const path = resolve(workingDir, name)
-    const info = baseline.has(path) ? statOf(path) : undefined
+    const info = baseline.has(path) && !hasLinkAbove(path) ? statOf(path) : undefined
     return info === undefined ? [] : { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
   })
 }

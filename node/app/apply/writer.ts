@@ -2,7 +2,7 @@
 import fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
-import { hasLinkAbove, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
+import { hasLinkAbove, inodeOf, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
 import { removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
@@ -23,7 +23,8 @@ export async function writePlan(
   const folders = foldersOf(writes, deleted)
   const times = timesOf(plan, folders, journal)
   const large = journal.largeFiles()
-  const steps = new Map(writes.map((file) => [file, stepOf(file, deleted, times.get(file.mtimeMs))]))
+  const inodes = new Map<string, string>()
+  const steps = new Map(writes.map((file) => [file, stepOf(file, deleted, inodes, times.get(file.mtimeMs))]))
   const parents = [...folders].map(([path, { isNew, mode, mtimeMs = 0 }]): Step => {
     // The user may have added to the directory since the job did.
     const time = Math.max(times.get(mtimeMs) ?? Date.now(), isNew ? 0 : (statOf(path)?.mtimeMs ?? 0))
@@ -63,7 +64,8 @@ export async function writePlan(
   return plan.map((file) => ({ ...file, ...outcomes.get(steps.get(file) as Step) }))
 }
 
-function stepOf(file: Decision, deleted: ReadonlySet<string>, mtimeMs: number | undefined): Step {
+/** @param inodes the staged file for each hard-linked file of the result */
+function stepOf(file: Decision, deleted: ReadonlySet<string>, inodes: Map<string, string>, mtimeMs?: number): Step {
   const { path, from, version, local = ABSENT } = file
   if (file.action === 'delete') return { path, type: 'nothing', version, found: local }
   const base = { path, version, mtimeMs, found: deleted.has(path) ? ABSENT : local }
@@ -72,8 +74,12 @@ function stepOf(file: Decision, deleted: ReadonlySet<string>, mtimeMs: number | 
   const mode = beforeUmask(file.mode)
   if (file.type === 'folder') return { ...base, type: 'folder', mode }
   const create = async (staged: string): Promise<void> => {
+    const inode = inodeOf(from)
+    const twin = inodes.get(inode ?? '')
+    if (twin !== undefined && tryLink(twin, staged)) return
     if (await stageFile(from, staged, mode, base.found === ABSENT ? undefined : statOf(path)))
       step.moved = { from, version, mode: file.mode & 0o777, mtimeMs: file.mtimeMs }
+    if (inode !== undefined) inodes.set(inode, staged)
   }
   const step: Step = { ...base, type: 'file', create }
   return step
@@ -185,7 +191,8 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
     if (!isDryRun) removeLeftover(journal.stagingPath(path))
     const info = isFreed ? undefined : statOf(path)
     const isBehindLink = !isFreed && hasLinkAbove(path)
-    const version = isBehindLink ? 'unknown' : await versionOf(path, info).catch(() => 'unreadable')
+    let version = isBehindLink ? 'unknown' : ''
+    if (info !== undefined && !isBehindLink) version = await versionOf(path, info).catch(() => 'unreadable')
     if (version === before) continue
     if (version !== after && version !== '') {
       undone.set(path, { action: 'keep', reason: isBehindLink ? 'through-link' : 'changed' })

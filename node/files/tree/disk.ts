@@ -36,6 +36,12 @@ export function stampOf(info: Stats | undefined): string {
   return info === undefined ? '' : `${info.ino} ${info.size} ${info.mtimeMs} ${info.ctimeMs}`
 }
 
+/** Equal for the hard links of one file. Undefined for a file with one name. */
+export function inodeOf(path: string): string | undefined {
+  const info = statOf(path)
+  return info?.isFile() === true && info.nlink > 1 ? `${info.dev} ${info.ino}` : undefined
+}
+
 export function namesIn(folder: string): string[] {
   return fs.readdirSync(bytesOf(folder), 'buffer').map(nameOf).sort()
 }

@@ -28,6 +28,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   conflict: 'the providers returned different versions',
   'through-link': 'it would be written through a link',
   'other-type': 'one side has a directory where the other has a file',
+  'hard-link': 'it has a hard link here, which the job got as a separate file. Use a symlink',
   'other-owner': 'it belongs to another user',
   unsafe: 'it is unreadable, or a link that leaves the result',
   unconfirmed: 'it needs your yes',
