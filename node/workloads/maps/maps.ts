@@ -20,8 +20,8 @@ import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
-import { hasUntrackedInputs, identityOf, priceLimitOf } from '../base/reruns/identity.ts'
-import { hasMovedModels, type HubNode } from '../base/reruns/models.ts'
+import { identityOf, priceLimitOf } from '../base/reruns/identity.ts'
+import { type HubNode, whyOutdated } from '../base/reruns/outdated.ts'
 import { addDigests, hasOtherArguments, hasDifferentInputs } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -197,7 +197,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         // Nothing but new results can settle a failed check.
         const isWrong = failingHazards(previous?.end).some(({ kind }) => kind === 'wrong')
         const isOutdated =
-          isFinished && (isWrong || hasUntrackedInputs(job) || (await hasMovedModels(node, folder.dir)))
+          isFinished && (isWrong || (await whyOutdated(node, folder.dir, [job]))[0] !== undefined)
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&

@@ -12,8 +12,8 @@ import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
-import { hasUntrackedInputs, priceLimitOf } from '../base/reruns/identity.ts'
-import { hasMovedModels, type HubNode } from '../base/reruns/models.ts'
+import { priceLimitOf } from '../base/reruns/identity.ts'
+import { type HubNode, NEW_MODEL, whyOutdated } from '../base/reruns/outdated.ts'
 import { HUB_PINS_FILE } from '../base/workloads.ts'
 import { checkOrder, resultsReadBy } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
@@ -88,10 +88,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const previousSetup = current?.setup ?? savedSetup
       // An unfinished pipeline resumes, or one that begins with a download could never get past a failure.
       const isFinished = previousSetup?.end?.state === StepsState.completed
-      // The steps share their commits, so any of them may have loaded the model.
-      const hasNewModel = isFinished && (await hasMovedModels(this.#options.node, this.folder(name).dir))
-      const isOutdated = ({ job }: Pick<SavedStep, 'job'>): boolean =>
-        hasNewModel || (isFinished && hasUntrackedInputs(job))
+      const finished = isFinished ? previousSetup.steps : []
+      const jobs = finished.map(({ job }) => job)
+      const causes = isFinished ? await whyOutdated(this.#options.node, this.folder(name).dir, jobs) : []
+      const hasNewModel = causes.includes(NEW_MODEL)
+      const isOutdated = (step: Pick<SavedStep, 'name'>): boolean =>
+        causes[finished.findIndex((one) => one.name === step.name)] !== undefined
       const mergedSteps = await this.#merge(submission, packed, isOutdated, previousSetup)
       if (hasNewModel)
         for (const step of previousSetup?.steps ?? []) if (step.map !== undefined) await this.#maps(name).remove(step)

@@ -14,8 +14,8 @@ import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../bas
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { hasUntrackedInputs, priceLimitOf } from '../base/reruns/identity.ts'
-import { hasMovedModels } from '../base/reruns/models.ts'
+import { priceLimitOf } from '../base/reruns/identity.ts'
+import { whyOutdated } from '../base/reruns/outdated.ts'
 import { pinJob, pinPrices, withArrivedResults, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
@@ -148,8 +148,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
     if (changed.length > 0) return `its ${changed.join(', ')} changed`
     if ((await this.view(existing.name)).state !== 'completed') return undefined
-    if (hasUntrackedInputs(job)) return 'it reads a named volume or the internet'
-    return (await hasMovedModels(this.#options.node, folder.dir)) ? 'a model has a new commit' : undefined
+    return (await whyOutdated(this.#options.node, folder.dir, [job]))[0]
   }
 
   /** Ends a study, and waits until its trials' files and its tables are written. @throws WorkloadError RUNNING */

@@ -5,7 +5,6 @@
 import { hash } from 'node:crypto'
 import { type ProgramJob, withoutPacking } from '../program-job.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
-import { parseVolumes } from '../../../lease/volumes/spec.ts'
 
 /** The content that a job reads from outside its working directory. */
 interface Contents {
@@ -69,9 +68,4 @@ function withoutHints(job: ProgramJob): ProgramJob {
 
 export function digestOf(value: unknown): string {
   return hash('sha256', JSON.stringify(value))
-}
-
-/** Whether a job can read what no identity covers: a named volume or the internet. Its finished work is not reused. */
-export function hasUntrackedInputs({ volume, needs }: Pick<ProgramJob, 'volume' | 'needs'>): boolean {
-  return parseVolumes(volume).length > 0 || needs.egress === 'internet'
 }
