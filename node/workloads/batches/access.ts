@@ -13,7 +13,7 @@ import type { Guest, Tokens } from '../serving/guest.ts'
 import { costOf } from '../serving/gateway/api-paths.ts'
 import { eachPart } from '../serving/gateway/each-part.ts'
 import { withMember } from '../serving/gateway/json-member.ts'
-import { ignoredFieldError, truncationMarker } from '../serving/gateway/llama-cpp.ts'
+import { llamaCppChecks, NO_TOOL_CALL } from '../serving/gateway/llama-cpp.ts'
 import { Meter } from '../serving/gateway/meter.ts'
 import { MAX_BODY_BYTES } from '../serving/gateway/question.ts'
 import type { BatchSlot } from '../serving/gateway/spare.ts'
@@ -171,7 +171,7 @@ export class BatchDispatcher implements RequestRouter {
     let tokens: Tokens | undefined
     let reason: 'stop' | 'error' | 'abort' = 'abort'
     try {
-      const fieldError = ignoredFieldError(backend, path, body)
+      const { refusal: fieldError, marker, toolCall } = llamaCppChecks(backend, path, body)
       if (fieldError !== undefined) {
         reason = 'error'
         const noTokens = { prompt: 0, completion: 0 }
@@ -199,10 +199,14 @@ export class BatchDispatcher implements RequestRouter {
       reason = status < 400 ? 'stop' : 'error'
       if (reason === 'stop') tokens = meter.tokens
       const retryAfterS = Number(response.headers['retry-after'])
-      const responseBody = Buffer.concat(parts)
+      const received = Buffer.concat(parts)
+      const responseBody = marker?.mark(received) ?? received
+      toolCall?.read(responseBody)
+      const lacksCall = status === 200 && toolCall?.isAwaited === true
+      if (lacksCall) reason = 'error'
       return {
-        status,
-        body: truncationMarker(backend, path, body)?.mark(responseBody) ?? responseBody,
+        status: lacksCall ? NO_TOOL_CALL.status : status,
+        body: lacksCall ? Buffer.from(errorBody(NO_TOOL_CALL)) : responseBody,
         tokens: tokens ?? { prompt: 0, completion: 0 },
         ...(retryAfterS > 0 ? { retryAfterMs: retryAfterS * 1000 } : {})
       }

@@ -5,7 +5,7 @@ import { errorBody, type Refusal } from '../../base/api-errors.ts'
 import type { ReplicaRequest } from '../../base/replicas/connections.ts'
 import type { RequestMetrics } from '../metrics.ts'
 import { eachPart } from './each-part.ts'
-import type { TruncationMarker } from './llama-cpp.ts'
+import type { LlamaCppChecks } from './llama-cpp.ts'
 import type { Meter } from './meter.ts'
 
 /** Hop-by-hop headers. */
@@ -37,13 +37,12 @@ const MAX_LINE_BYTES = 1024 * 1024
 const ERROR_EVENT_TIMEOUT_MS = 10_000
 
 /** The request details needed to relay its response. */
-export interface RelayContext {
+export interface RelayContext extends Omit<LlamaCppChecks, 'refusal'> {
   /** `path` is the path on the replica. `prefix` precedes it in the client's URL. */
   path: string
   prefix: string
   /** Counts tokens. */
   meter?: Meter | undefined
-  marker?: TruncationMarker | undefined
   metrics?: RequestMetrics | undefined
   signal: AbortSignal
 }
@@ -59,6 +58,7 @@ export function headersForReplica(headers: IncomingHttpHeaders, isMetered = fals
  * then the request can be retried on another replica.
  * @param onFirstByte called on the first byte
  * @param isReachable checks whether the replica is still reachable
+ * @returns without having sent anything, if `toolCall` is still awaited
  * @throws if the response was truncated
  */
 export async function relayResponse(
@@ -68,7 +68,7 @@ export async function relayResponse(
   onFirstByte: () => void,
   isReachable: () => Promise<boolean>
 ): Promise<void> {
-  const { meter, marker, metrics } = context
+  const { meter, marker, toolCall, metrics } = context
   const sendHeaders = (): void => {
     onFirstByte()
     res.writeHead(upstream.statusCode ?? 502, headersForClient(upstream.headers, context, res))
@@ -76,15 +76,20 @@ export async function relayResponse(
   const isStream = isEventStream(upstream)
   let partialLine: Buffer = Buffer.alloc(0)
   const end = (): void => {
+    let rest: Buffer = Buffer.concat([partialLine, meter?.end(isStream) ?? NOTHING, marker?.end(isStream) ?? NOTHING])
+    rest = toolCall?.read(rest) ?? rest
+    if (toolCall?.isAwaited === true) return
     if (!res.headersSent) sendHeaders()
-    res.end(Buffer.concat([partialLine, meter?.end(isStream) ?? NOTHING, marker?.end(isStream) ?? NOTHING]))
+    res.end(rest)
   }
   const onChunk = (chunk: Buffer): void => {
-    corkBriefly(res.socket)
-    if (!res.headersSent) sendHeaders()
     if (isStream) metrics?.received()
     let output = meter?.read(chunk, isStream) ?? chunk
     output = marker?.read(output, isStream) ?? output
+    output = toolCall?.read(output) ?? output
+    if (toolCall?.isAwaited === true) return
+    corkBriefly(res.socket)
+    if (!res.headersSent) sendHeaders()
     if (isStream) [output, partialLine] = splitAtLastNewline(partialLine, output)
     if (output.length === 0) res.flushHeaders()
     else if (!res.write(output)) {

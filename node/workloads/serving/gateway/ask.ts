@@ -70,7 +70,9 @@ export async function routeServiceRequest({
   const requestMetrics = metrics.begin(name, model, key)
   const headers = headersForReplica(req.headers, guest !== undefined)
   const digests = lazyDigests(() => promptOf(parsedBody))
+  let isWithheld = false
   const request = {
+    onWithheld: () => void (isWithheld = true),
     method,
     path,
     headers,
@@ -84,7 +86,7 @@ export async function routeServiceRequest({
   }
   const isComplete = await forward(served, request, res)
   const isRefused = res.statusCode >= 400
-  const tokens = (isRefused ? undefined : meter?.tokens) ?? { prompt: 0, completion: 0 }
+  const tokens = (isRefused && !isWithheld ? undefined : meter?.tokens) ?? { prompt: 0, completion: 0 }
   guest?.count(tokens)
   requestMetrics.end(isComplete && !isRefused ? 'stop' : signal.aborted ? 'abort' : 'error', tokens)
 }

@@ -5,7 +5,7 @@ import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { type ReplicaRequest, isConnectionLimitError } from '../../base/replicas/connections.ts'
 import { pickFastestReplica, type InFlightRequest } from '../../base/replicas/load.ts'
 import type { Backend, Limits } from './backend.ts'
-import { ignoredFieldError, truncationMarker } from './llama-cpp.ts'
+import { llamaCppChecks, NO_TOOL_CALL } from './llama-cpp.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
 import type { FairQueue } from './fair-queue.ts'
@@ -26,6 +26,8 @@ export interface Backends {
 
 /** A client's request, before a replica is chosen. */
 export interface ClientRequest extends Omit<ReplicaRequest, 'body' | 'hasOthers'>, RelayContext {
+  /** Called if the client gets an error in place of a response that a replica has computed. */
+  onWithheld?: () => void
   /** The name of the caller's API key, or '' for local clients. */
   key: string
   /** Returns the body for a replica. Replicas can have different models during a rolling update. */
@@ -81,11 +83,11 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
       let upstream: IncomingMessage | undefined
       try {
         const body = bodyFor(backend)
-        const fieldError = ignoredFieldError(backend, path, body)
-        if (fieldError !== undefined) return giveUp(res, signal, fieldError)
-        const marker = truncationMarker(backend, path, body)
-        // Only an uncompressed response can be marked.
-        const headers = marker === undefined ? request.headers : { ...request.headers, 'accept-encoding': 'identity' }
+        const checks = llamaCppChecks(backend, path, body)
+        if (checks.refusal !== undefined) return giveUp(res, signal, checks.refusal)
+        // Only an uncompressed response can be checked.
+        const isChecked = (checks.marker ?? checks.toolCall) !== undefined
+        const headers = isChecked ? { ...request.headers, 'accept-encoding': 'identity' } : request.headers
         backends.spare.came(backend)
         request.metrics?.sentTo(backend.id)
         upstream = await backend.ask({ method, path, headers, signal, hasOthers, body })
@@ -99,7 +101,12 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
         // requests.
         const isRefusal = (upstream.statusCode ?? 0) >= 400
         const onFirstByte = isRefusal ? (): void => {} : inFlight.answered
-        await relayResponse(upstream, res, { ...request, marker }, onFirstByte, async () => await backend.isThere())
+        const context = { ...request, ...(upstream.statusCode === 200 && checks) }
+        await relayResponse(upstream, res, context, onFirstByte, async () => await backend.isThere())
+        if (context.toolCall?.isAwaited === true) {
+          request.onWithheld?.()
+          return giveUp(res, signal, NO_TOOL_CALL)
+        }
         return true
       } catch (error) {
         const { message } = error as Error

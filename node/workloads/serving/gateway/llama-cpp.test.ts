@@ -7,13 +7,18 @@ import { setUp, until } from '../_set-up.ts'
 const CONTEXT_LENGTH = 64
 const OUTPUT = [{ type: 'message', role: 'assistant', content: [{ type: 'output_text', text: 'Grüße' }] }]
 
-/** The engine writes 16 tokens, counts a token for each character of the input, and always reports `completed`. */
+/** The engine writes 16 tokens, counts a token for each character of the input, and always reports `completed`, or sends `reply`. */
 async function serve(t: ExecutionContext, owner: string) {
   const all = await setUp(t, () => (req, res) => {
     if (req.method === 'GET')
       return void res.end(JSON.stringify({ data: [{ id: 'm', owned_by: owner, meta: { n_ctx: CONTEXT_LENGTH } }] }))
     void text(req).then((body) => {
-      const { input = '', stream } = JSON.parse(body) as { input?: string; stream?: boolean }
+      const { input = '', stream, reply } = JSON.parse(body) as { input?: string; stream?: boolean; reply?: string }
+      if (reply !== undefined) {
+        res.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
+        for (const byte of Buffer.from(reply)) res.write(Buffer.of(byte))
+        return void res.end()
+      }
       const usage = { input_tokens: input.length, output_tokens: 16 }
       const response = { object: 'response', output: OUTPUT, status: 'completed', usage }
       res.setHeader('content-type', stream ? 'text/event-stream' : 'application/json')
@@ -57,6 +62,30 @@ for (const owner of ['llamacpp', 'vllm'])
       t.deepEqual([response.status, error?.param], expected, `${path} ${JSON.stringify(fields)}`)
     }
   })
+
+const named = (name: string): object => ({ type: 'function', function: { name } })
+const CALL = { choices: [{ message: { tool_calls: [{ type: 'function', ...named('f') }] } }] }
+const FORCED: Array<[path: string, choice: unknown, reply: object, status: number]> = [
+  ['chat/completions', 'required', CALL, 200],
+  ['chat/completions', named('f'), CALL, 200],
+  ['chat/completions', named('g'), CALL, 400],
+  ['chat/completions', 'required', { choices: [{ message: { content: JSON.stringify(CALL), tool_calls: [] } }] }, 400],
+  ['chat/completions', 'required', { choices: [{ finish_reason: 'length' }] }, 200],
+  ['responses', { type: 'function', name: 'f' }, { output: [{ type: 'function_call', name: 'f' }] }, 200],
+  ['messages', { type: 'tool', name: 'f' }, { content: [{ type: 'tool_use', name: 'f' }] }, 200],
+  ['messages', { type: 'any' }, { content: [{ type: 'text', text: 'Grüße' }] }, 400]
+]
+
+test('a forced tool call is refused only if the engine does not make it, also in a stream', async (t) => {
+  const { ask } = await serve(t, 'llamacpp')
+  for (const stream of [false, true])
+    for (const [path, choice, answer, status] of FORCED) {
+      const reply = stream ? `data: {}\n\ndata: ${JSON.stringify(answer)}\n\n` : JSON.stringify(answer)
+      const fields = { model: 'chat', stream, stream_options: { include_usage: true }, tool_choice: choice, reply }
+      const response = await ask(fields, { path: `/v1/${path}` })
+      t.deepEqual([response.status, (await response.text()) === reply], [status, status === 200], reply)
+    }
+})
 
 test('a response that reaches its limit or fills the context is incomplete, also in a stream', async (t) => {
   const { client } = await serve(t, 'llamacpp')

@@ -8,16 +8,16 @@ import { MAX_BODY_BYTES } from './question.ts'
 
 const API_PATH = /\/(chat\/completions|responses|messages)\/?(?:\?|$)/
 const JsonFormat = z.object({ type: z.enum(['json_schema', 'json_object']) })
-const ForcedToolCall = z.union([z.literal('required'), z.object({ type: z.enum(['function', 'any', 'tool']) })])
+const Named = z.object({ name: z.string().optional() })
+const ForcedToolCall = z.union([
+  z.literal('required').transform(() => undefined),
+  Named.extend({ type: z.enum(['function', 'any', 'tool']), function: Named.optional() }).transform(
+    (choice) => choice.function?.name ?? choice.name
+  )
+])
 const USE_CHAT = 'pass it as response_format to Chat Completions'
 /** The fields that llama.cpp ignores, with the values that matter. */
 const IGNORED = [
-  {
-    apis: ['chat/completions', 'responses', 'messages'],
-    param: 'tool_choice',
-    value: ForcedToolCall,
-    problem: 'cannot force a tool call: leave out tool_choice'
-  },
   {
     apis: ['responses'],
     param: 'text',
@@ -43,23 +43,73 @@ const CompletedResponse = z.object({
 })
 const COMPLETED_EVENT = /^(?:event: ?response\.completed\r?\n)?data: ?([^\r\n]*)/gm
 const INCOMPLETE = { status: 'incomplete', incomplete_details: { reason: 'max_output_tokens' } }
+// These match no generated text, whose quotes are escaped.
+const TOOL_CALL = /"tool_calls":\s*\[\s*\{|"type":\s*"(?:function_call|tool_use)"/
+const TRUNCATED = /"finish_reason":\s*"length"|"stop_reason":\s*"max_tokens"|"status":\s*"incomplete"/
+/** Longer than any text that is searched for, which may span chunks. */
+const OVERLAP_CHARS = 512
 
-/** The refusal for a request that this replica would answer wrongly. */
-export function ignoredFieldError({ llamaCpp }: Backend, path: string, body: Buffer): Refusal | undefined {
-  const api = llamaCpp && API_PATH.exec(path)?.[1]
-  if (api === undefined) return undefined
-  const fields = membersOf(body.toString())
-  const ignored = IGNORED.find(({ apis, param, value }) => apis.includes(api) && value.safeParse(fields[param]).success)
-  if (ignored === undefined) return undefined
-  const message = `this service runs llama.cpp, which ${ignored.problem}, or serve the model with vLLM`
-  return { status: 400, code: 'unsupported_parameter', param: ignored.param, message }
+export interface LlamaCppChecks {
+  /** Set if this replica would answer the request wrongly. */
+  refusal?: Refusal | undefined
+  marker?: TruncationMarker | undefined
+  toolCall?: ToolCallCheck | undefined
 }
 
-/** Returns undefined unless this replica would report a truncated response to the request as completed. */
-export function truncationMarker({ llamaCpp }: Backend, path: string, body: Buffer): TruncationMarker | undefined {
-  if (llamaCpp === undefined || API_PATH.exec(path)?.[1] !== 'responses') return undefined
-  const { max_output_tokens: limit } = membersOf(body.toString())
-  return new TruncationMarker(typeof limit === 'number' && limit > 0 ? limit : Infinity, llamaCpp.contextLength)
+/** What must be done about a request to this replica. Nothing, unless it runs llama.cpp. */
+export function llamaCppChecks({ llamaCpp }: Backend, path: string, body: Buffer): LlamaCppChecks {
+  const api = llamaCpp && API_PATH.exec(path)?.[1]
+  if (llamaCpp === undefined || api === undefined) return {}
+  const fields = membersOf(body.toString())
+  const ignored = IGNORED.find(({ apis, param, value }) => apis.includes(api) && value.safeParse(fields[param]).success)
+  if (ignored !== undefined) return { refusal: refusalOf(ignored.param, ignored.problem) }
+  const { max_output_tokens: limit, tool_choice: toolChoice } = fields
+  const maxOutputTokens = typeof limit === 'number' && limit > 0 ? limit : Infinity
+  const forced = ForcedToolCall.safeParse(toolChoice)
+  return {
+    marker: api === 'responses' ? new TruncationMarker(maxOutputTokens, llamaCpp.contextLength) : undefined,
+    toolCall: forced.success ? new ToolCallCheck(forced.data) : undefined
+  }
+}
+
+function refusalOf(param: string, problem: string): Refusal {
+  const message = `this service runs llama.cpp, which ${problem}, or serve the model with vLLM`
+  return { status: 400, code: 'unsupported_parameter', param, message }
+}
+
+export const NO_TOOL_CALL = refusalOf('tool_choice', 'did not make the forced tool call: leave out tool_choice')
+
+/**
+ * Whether llama.cpp obeys `tool_choice` depends on its version and the chat template. So a response is held back until
+ * it has the call, or says that it was truncated.
+ */
+export class ToolCallCheck {
+  #awaited: RegExp[]
+  #held: Buffer[] = []
+  #heldBytes = 0
+  #tail = ''
+
+  /** @param name of the tool, if the request demands a certain one */
+  constructor(name: string | undefined) {
+    const hasName = name !== undefined && /^[\w-]{1,256}$/.test(name)
+    this.#awaited = [TOOL_CALL, ...(hasName ? [new RegExp(String.raw`"name":\s*"${name}"`)] : [])]
+  }
+
+  get isAwaited(): boolean {
+    return this.#awaited.length > 0
+  }
+
+  /** Returns the bytes to forward. @throws if too many are held back */
+  read(chunk: Buffer): Buffer {
+    if (!this.isAwaited) return chunk
+    this.#held.push(chunk)
+    this.#heldBytes += chunk.length
+    if (this.#heldBytes > MAX_BODY_BYTES) throw new Error('the response is too long')
+    const text = this.#tail + chunk.toString('latin1')
+    this.#tail = text.slice(-OVERLAP_CHARS)
+    this.#awaited = TRUNCATED.test(text) ? [] : this.#awaited.filter((pattern) => !pattern.test(text))
+    return Buffer.concat(this.isAwaited ? [] : this.#held.splice(0))
+  }
 }
 
 /** Marks a response of the Responses API as incomplete if it has reached its token limit or filled the context. */
