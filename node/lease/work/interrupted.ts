@@ -8,7 +8,8 @@ import { syncFileSystem } from '../../core/disk/sync.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import type { LevelName } from '../../machine/privileged/isolation.ts'
 import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
-import type { Limits } from '../../machine/privileged/verbs.ts'
+import type { Limits, Privileged } from '../../machine/privileged/verbs.ts'
+import type { PythonEnvironment } from '../environment/python.ts'
 import type { ResultFolders } from '../runtime/pack-output.ts'
 
 const FILE = 'packing.json'
@@ -23,6 +24,9 @@ export interface PackingRecord {
 
 /** A lease of an earlier run of this node. `packing` is set once its files are being packed. */
 export interface InterruptedLease extends PackingRecord {
+  /** Of the level that wrote the files, since no other can read them. */
+  privileged: Privileged
+  environment: PythonEnvironment
   packing?: Promise<void>
 }
 

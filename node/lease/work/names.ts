@@ -3,6 +3,7 @@
  * section 7).
  */
 import { hash } from 'node:crypto'
+import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import type { MemberAddresses } from '../../network/wireguard/mesh.ts'
@@ -13,6 +14,11 @@ import type { MemberAddresses } from '../../network/wireguard/mesh.ts'
  */
 export function jobName(self: PeerId, job: JobId, attempt: number): JobName {
   return hash('sha256', `${self}/${job}/${attempt}`, 'buffer').subarray(0, 5).toString('hex')
+}
+
+export function attemptOfLease(lease: LeaseKey): { job: JobId; attempt: number } {
+  const [job = '', attempt = '0'] = lease.split('/')
+  return { job, attempt: Number(attempt) }
 }
 
 /** The owner's name for `createPrivileged`: 8 hex digits of a hash of the node's id. */

@@ -263,8 +263,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     }
   })
   const recordPacking = (): void => {
-    // Such a job goes on from its backup, with which a lost member's files would not agree.
-    if (options.info()?.isElastic === true || signals.signal.aborted) return
+    if (signals.signal.aborted) return
     const record = { level: options.privileged.level, limits: limitsOfUnits(effect), folders: resultFolders() }
     try {
       writePackingRecord(context.folder, { ...record, localMounts: localPaths.mounted })

@@ -1,9 +1,7 @@
 /**
  * Executes the protocol's work effects on this host. Each lease has a `LeaseWork`, whose reports contain the lease's
- * key and epoch. A restarted node resumes no leases: it only packs the files that they left.
+ * key and epoch. A restarted node resumes no leases: `recovery.ts` only packs the files that they left.
  */
-import { join } from 'node:path'
-import { removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import { RESTOP_MS } from '../../../protocol/limits.ts'
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -12,8 +10,7 @@ import type { LocalLease } from '../../files/transfer/local.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { RecentBandwidths } from '../bandwidth/bandwidth.ts'
 import { LeaseWork } from './lease-work.ts'
-import { jobName } from './names.ts'
-import { recoverLease } from './recovery.ts'
+import { attemptOfLease, jobName } from './names.ts'
 import type { LeaseInfo } from './parts/context.ts'
 import type { WorkOptions } from './parts/options.ts'
 
@@ -86,28 +83,18 @@ export function createWork(options: WorkOptions): WorkRuntime {
     },
     async close() {
       await Promise.all([...workByLease.values()].map((work) => work.stop(false).catch(() => {})))
-      for (const { packing } of options.interrupted?.values() ?? []) await packing
     }
   }
 }
 
-/** Handles a stop for a lease that never existed here, or that a restart has interrupted. */
-function stopUnknown(options: WorkOptions, { lease, epoch, pack }: Extract<WorkEffect, { type: 'stopWork' }>): void {
-  const { self, privileged, report, emit, interrupted, dir } = options
-  const [job = '', attemptText = '0'] = lease.split('/')
-  const attempt = Number(attemptText)
-  const name = jobName(self, job, attempt)
-  const left = interrupted?.get(name)
-  // The protocol repeats a stop until it is confirmed.
-  if (left?.packing !== undefined) return
-  const discard = async (): Promise<void> => {
-    await privileged.destroy(name)
-    if (left !== undefined) await removeFolder(join(dir, name), join(dir, 'removed'))
-    report({ type: 'stopped', lease, epoch, output: undefined, log: undefined })
-  }
-  const effect = { lease, epoch, job, attempt }
-  const stopped = (left !== undefined && pack ? recoverLease(options, { ...left, name, effect }) : discard())
-    .catch((error: unknown) => emit({ event: 'work:stop-failed', lease, epoch, reason: (error as Error).message }))
-    .finally(() => interrupted?.delete(name))
-  if (left !== undefined) left.packing = stopped
+/** Handles a stop for a lease that never existed here, or that was cleaned up after a restart. */
+function stopUnknown(
+  { self, privileged, report, emit }: WorkOptions,
+  { lease, epoch }: Extract<WorkEffect, { type: 'stopWork' }>
+): void {
+  const { job, attempt } = attemptOfLease(lease)
+  privileged.destroy(jobName(self, job, attempt)).then(
+    () => report({ type: 'stopped', lease, epoch, output: undefined, log: undefined }),
+    (error: unknown) => emit({ event: 'work:stop-failed', lease, epoch, reason: (error as Error).message })
+  )
 }

@@ -5,6 +5,9 @@
 import { errorsWith } from '../../../protocol/errors.ts'
 import { bindUdp } from '../paths/datagram-port.ts'
 import type { PortRange } from '../../core/config/index.ts'
+import { PrivilegedError } from '../../machine/privileged/error.ts'
+
+const MAX_TRIES = 5
 
 /** All ports of the range are in use. */
 export class MeshPortError extends errorsWith('MeshPortError', 'ERR_MESH_PORTS_TAKEN') {}
@@ -14,7 +17,7 @@ type PortProbe = (port: number) => Promise<number | undefined>
 
 /**
  * Allocates free ports that no other job on this node holds. A port is tested by binding it briefly, so another process
- * can still take it before WireGuard does. The caller then gets `port-in-use`, and retries with another port.
+ * can still take it before WireGuard does. `claim` then tries another port.
  */
 export class MeshPorts {
   readonly #range: PortRange | undefined
@@ -30,6 +33,20 @@ export class MeshPorts {
   /** Allocates a free port. Rejects with a `MeshPortError` if the range has none. */
   async take(): Promise<number> {
     return this.#range === undefined ? await this.#anyPort() : await this.#portInRange(this.#range)
+  }
+
+  /** Allocates a port for which `bind` succeeds. It tries another one if `bind` rejects with `port-in-use`. */
+  async claim(bind: (port: number) => Promise<void>): Promise<number> {
+    for (let tries = 1; ; tries++) {
+      const port = await this.take()
+      try {
+        await bind(port)
+        return port
+      } catch (error) {
+        this.release(port)
+        if (!(error instanceof PrivilegedError) || error.code !== 'port-in-use' || tries === MAX_TRIES) throw error
+      }
+    }
   }
 
   /** Releases a port once its device is gone. */

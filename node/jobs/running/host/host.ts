@@ -15,7 +15,7 @@ import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import { type InterruptedLease, readPackingRecord } from '../../../lease/work/interrupted.ts'
+import { type InterruptedLease, type PackingRecord, readPackingRecord } from '../../../lease/work/interrupted.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
 import { limitWarnings } from './limits.ts'
@@ -71,29 +71,30 @@ export interface Host {
  * @param previous the result of an earlier probe in this run; leftovers are not removed again
  */
 export async function probeHost(config: Config, self: string, previous?: Host): Promise<Host> {
-  const host = await sweepAndProbe(config, self, previous)
-  // Only a sandbox of the level that wrote the files can read them.
-  const level = host.environment && host.isolation?.sandbox
-  await discardInterrupted(host, config.dataDir, (_, lease) => lease.level !== level)
+  const records = new Map<string, PackingRecord>()
+  const host = await sweepAndProbe(config, self, records, previous)
+  host.interrupted = previous?.interrupted ?? new Map()
+  // The files are returned even if the machine no longer runs jobs, or runs them at another level.
+  for (const [name, record] of records) {
+    const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
+    const environment = await environmentOfNode(config)
+    const isChosen = record.level === host.isolation?.sandbox
+    const privileged = isChosen ? host.privileged : await host.levels?.working(record.level)
+    if (environment === undefined || privileged === undefined) await discardInterrupted(host, config.dataDir, name)
+    else host.interrupted.set(name, { ...record, privileged, environment })
+  }
   return host
 }
 
-/** Removes the files of those interrupted leases that nobody will pack. What stays is tried again at the next start. */
-export async function discardInterrupted(
-  { interrupted, levels }: Host,
-  dataDir: string,
-  isUnwanted: (name: string, lease: InterruptedLease) => boolean
-): Promise<void> {
-  for (const [name, lease] of interrupted ?? []) {
-    if (lease.packing !== undefined || !isUnwanted(name, lease)) continue
-    interrupted?.delete(name)
-    const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
-    await removeFolder(join(workFolder(dataDir), name), trashFolder(dataDir)).catch(() => {})
-    await levels?.destroy(name).catch(() => {})
-  }
+/** Removes the files of an interrupted lease that nobody will pack. What stays is tried again at the next start. */
+export async function discardInterrupted({ interrupted, levels }: Host, dataDir: string, name: string): Promise<void> {
+  interrupted?.delete(name)
+  const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
+  await removeFolder(join(workFolder(dataDir), name), trashFolder(dataDir)).catch(() => {})
+  await levels?.destroy(name).catch(() => {})
 }
 
-async function sweepAndProbe(config: Config, self: string, previous?: Host): Promise<Host> {
+async function sweepAndProbe(config: Config, self: string, records: Map<string, PackingRecord>, previous?: Host): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   // A pool runs no jobs itself, and offers what its providers have, so there is nothing to probe.
   if (config.pool !== undefined) return host
@@ -109,8 +110,7 @@ async function sweepAndProbe(config: Config, self: string, previous?: Host): Pro
   host.levels = levels
   try {
     host.privileged = await levels.full()
-    host.interrupted = previous?.interrupted ?? new Map()
-    if (previous?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir, host.interrupted)
+    if (previous?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir, records)
     host.isSwept = true
   } catch (error) {
     // For example a process that waits for a broken disk and cannot be killed. The node can still request jobs.
@@ -192,7 +192,7 @@ export function trashFolder(dataDir: string): string {
 export async function sweepLeftovers(
   levels: Levels,
   dataDir: string,
-  interrupted?: Host['interrupted']
+  interrupted?: Map<string, PackingRecord>
 ): Promise<string[]> {
   const swept = await levels.sweep()
   const work = workFolder(dataDir)

@@ -235,7 +235,8 @@ export class Hosting {
   async discardUnknownLeases(self: PeerId): Promise<void> {
     const { config, stateOf } = this.#options
     const known = Object.values(stateOf().provider.table.leases).map(({ job, attempt }) => jobName(self, job, attempt))
-    await discardInterrupted(this.#host, config.dataDir, (name) => !known.includes(name))
+    for (const name of this.#host.interrupted?.keys() ?? [])
+      if (!known.includes(name)) await discardInterrupted(this.#host, config.dataDir, name)
   }
 
   /** Retests the GPUs that have failed their test. */

@@ -143,6 +143,15 @@ export class Levels {
     return { rejected }
   }
 
+  /** The implementation of this level, whatever the setting. Undefined if it does not work here. */
+  async working(sandbox: LevelName): Promise<Privileged | undefined> {
+    for (const level of this.#table.filter((each) => each.sandbox === sandbox && (sandbox !== 'full' || this.#isRoot))) {
+      const privileged = await this.#open(level)
+      if ((await privileged.capabilities()).missing.length === 0) return privileged
+    }
+    return undefined
+  }
+
   async #open(level: Level): Promise<Privileged> {
     const { device, load } = level
     const options = { ...this.#options, stateDir: this.#stateDir(level), ...(device === undefined ? {} : { device }) }

@@ -5,6 +5,7 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { limitsFor } from '../../../core/offering/power-limit.ts'
 import type { RayHost } from '../../../lease/runtime/runtime.ts'
+import { attemptOfLease, jobName } from '../../../lease/work/names.ts'
 import type { WorkOptions } from '../../../lease/work/parts/options.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { leaseInfo } from './access.ts'
@@ -38,13 +39,52 @@ export interface WorkContext
   stateOf: () => PeerState
 }
 
-/** Returns the real runtime if this host can run jobs. Its modules are loaded lazily, on the first lease. */
+/** Returns the runtime. Whether or not this host can run jobs, it returns the files of those that a crash interrupted. */
 export function hostWork(context: WorkContext): WorkRuntime {
+  const { self, config, emit } = context
+  const { interrupted } = context.host
+  const work = runtimeOf(context)
+  return {
+    ...work,
+    handle(effect) {
+      if (effect.type !== 'stopWork') return work.handle(effect)
+      const { lease, epoch } = effect
+      const { job, attempt } = attemptOfLease(lease)
+      const name = jobName(self, job, attempt)
+      const left = interrupted?.get(name)
+      if (left === undefined) return work.handle(effect)
+      const resultBytes = leaseInfo(context.stateOf(), lease, self)?.resultBytes || Infinity
+      const options = {
+        ...context,
+        name,
+        effect: { ...effect, job, attempt },
+        dir: workFolder(config.dataDir),
+        meshPorts: config.meshPorts,
+        maxOutputBytes: Math.min(maxOutputBytes(context), resultBytes)
+      }
+      // The protocol repeats a stop until it is confirmed.
+      left.packing ??= import('../../../lease/work/recovery.ts')
+        .then(async ({ recoverLease }) => await recoverLease(left, options))
+        .catch((error: unknown) => emit({ event: 'work:stop-failed', lease, epoch, reason: (error as Error).message }))
+        .finally(() => interrupted?.delete(name))
+    },
+    async close() {
+      await work.close()
+      for (const { packing } of interrupted?.values() ?? []) await packing
+    }
+  }
+}
+
+/** `swarm provider set` may have changed this setting since startup. */
+function maxOutputBytes({ config, stateOf }: WorkContext): number {
+  return maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
+}
+
+/** Returns the real runtime if this host can run jobs. Its modules are loaded lazily, on the first lease. */
+function runtimeOf(context: WorkContext): WorkRuntime {
   const { host } = context
   const { privileged, environment } = host
-  // A machine that came back without its GPUs can still return the files of its jobs.
-  const hasWork = host.missing.length === 0 || (host.interrupted?.size ?? 0) > 0
-  if (privileged === undefined || environment === undefined || !hasWork) return noOpWork(context)
+  if (privileged === undefined || environment === undefined || host.missing.length > 0) return noOpWork(context)
   let loading: Promise<WorkRuntime> | undefined
   let loaded: WorkRuntime | undefined
   const load = async (): Promise<WorkRuntime> => {
@@ -75,15 +115,13 @@ export function hostWork(context: WorkContext): WorkRuntime {
       cannotAttach: host.attachMissing !== undefined,
       ...context,
       dir: workFolder(context.config.dataDir),
-      interrupted: host.interrupted,
       otherDisks: host.disks?.watched ?? [],
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),
       ports: new MeshPorts(context.config.meshPorts),
       meshMode: meshModeOf(context.config, host),
       meshAddresses: () => ownAddresses(meshSettings(context.config)),
-      // `swarm provider set` may have changed this setting since startup.
-      maxOutputBytes: () => maxResultBytes(context.config, context.stateOf().provider.live.settings?.maxArchiveBytes),
+      maxOutputBytes: () => maxOutputBytes(context),
       maxGraceMs: context.config.maxGrace,
       devices: host.resources?.devices ?? new Map(),
       powerLimits(units) {

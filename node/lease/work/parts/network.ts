@@ -36,9 +36,6 @@ import type { LeaseContext } from './context.ts'
 import { memberAddresses, overlayPrefix } from '../names.ts'
 import { byRank } from '../../../../protocol/messages/roster.ts'
 
-/** How many ports are tried. Another process can take a port after it was found free. */
-const MAX_PORT_TRIES = 5
-
 type JoinMesh = Extract<Effect, { type: 'joinMesh' }>
 type OpenTunnel = Extract<Effect, { type: 'openTunnel' }>
 
@@ -214,27 +211,20 @@ export class LeaseNetwork {
     return { publicKey, ...this.#announced, ...hints }
   }
 
-  /** Makes the network with a free port. If another process takes the port first, tries another one. */
+  /** Makes the network, and returns its port. */
   async #create(privateKey: Uint8Array): Promise<number> {
     const { privileged, name, ports, signal } = this.#options
-    for (let tries = 1; ; tries++) {
+    return await ports.claim(async (listenPort) => {
       signal.throwIfAborted()
-      const listenPort = await ports.take()
-      try {
-        if (!this.#mode.hasWireguard) {
-          this.#reservation = (await bindUdp(listenPort))?.on('error', () => {})
-          if (this.#reservation === undefined)
-            throw new PrivilegedError('port-in-use', `port ${listenPort} is in use: widen --mesh-ports`)
-        }
-        await privileged.createNetwork({ name, privateKey, listenPort })
-        this.#port = listenPort
-        if (this.#mode.hasWireguard) await this.#openProbes()
-        return listenPort
-      } catch (error) {
-        ports.release(listenPort)
-        if (!(error instanceof PrivilegedError) || error.code !== 'port-in-use' || tries === MAX_PORT_TRIES) throw error
+      if (!this.#mode.hasWireguard) {
+        this.#reservation = (await bindUdp(listenPort))?.on('error', () => {})
+        if (this.#reservation === undefined)
+          throw new PrivilegedError('port-in-use', `port ${listenPort} is in use: widen --mesh-ports`)
       }
-    }
+      await privileged.createNetwork({ name, privateKey, listenPort })
+      this.#port = listenPort
+      if (this.#mode.hasWireguard) await this.#openProbes()
+    })
   }
 
   /** Opens a socket for path probes on the tunnel's port. Without it, tunnels are opened without probing. */

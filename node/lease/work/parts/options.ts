@@ -23,7 +23,6 @@ import type { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
-import type { InterruptedLease } from '../interrupted.ts'
 import type { LeaseInfo } from './context.ts'
 import type { NatTraversal } from './network.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
@@ -34,8 +33,6 @@ export interface WorkOptions {
   self: PeerId
   /** The folder for the files of leases. */
   dir: string
-  /** The leases of an earlier run whose files are still to be packed, by their names. */
-  interrupted?: Map<string, InterruptedLease> | undefined
   /** See `watchDisks`. */
   otherDisks?: readonly string[]
   privileged: Privileged
