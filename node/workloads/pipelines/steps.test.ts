@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -134,6 +134,26 @@ test('a re-run holds a result on its provider again, until its reader succeeds o
   await expectHeld(true)
   await steps.remove('all')
   await expectHeld(false)
+})
+
+test('an intermediate result that 0.8.0 left on its provider is reused, until it is a final one', async (t) => {
+  const stage = setUp(t)
+  const { top, begin, until, end } = stage
+  await begin('prepare', 'train < prepare')
+  await until('running waiting')
+  end('prepare')
+  await until('done running')
+  end('train')
+  await until('done done')
+  await stage.steps.close()
+  const file = join(top, 'data/steps/all/steps.json')
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/("isOnlyAtProvider": ?)false/, '$1true'))
+  stage.steps = stage.open()
+  await begin('prepare', 'train < prepare')
+  await until('done done')
+  t.is(stage.submitted(), 'prepare train')
+  await begin('prepare')
+  await until('running', 3)
 })
 
 test('a result that its provider did not keep counts as downloaded', async (t) => {

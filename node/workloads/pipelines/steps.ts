@@ -15,7 +15,7 @@ import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
 import { priceLimitOf } from '../base/reruns/identity.ts'
 import { type HubNode, NEW_MODEL, whyOutdated } from '../base/reruns/outdated.ts'
 import { HUB_PINS_FILE } from '../base/workloads.ts'
-import { checkOrder, resultsReadBy } from './order.ts'
+import { checkOrder, isWanted, resultsReadBy } from './order.ts'
 import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsSubmission, type StepsView } from './setup.ts'
 import { StepFolders } from './step-folders.ts'
@@ -176,7 +176,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
         !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
-        (await this.#hasResult(submission, previous, step.job.result !== 'provider'))
+        (await this.#hasResult(submission, previous, isNeededHere(step, previous, packed)))
       // A map reruns only missing or changed pieces, so it keeps its output directory.
       const folder = step.map !== undefined && previous?.map !== undefined ? { output: previous.output } : {}
       // A job that keeps running keeps its price ceiling (`prices`), and so does a step for which no provider has
@@ -326,4 +326,11 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   #programs(name: string): StepPrograms {
     return new StepPrograms(join(this.root, name))
   }
+}
+
+/** An intermediate result that was left on its provider is not worth a rerun, unless a map must read it here. */
+function isNeededHere(step: PackedStep, previous: SavedStep, all: readonly PackedStep[]): boolean {
+  if (step.job.result === 'provider') return false
+  const isReadByMap = all.some((other) => other.map !== undefined && resultsReadBy(other).includes(step.name))
+  return previous.isOnlyAtProvider !== true || isWanted(step, all) || isReadByMap
 }
