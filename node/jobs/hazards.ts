@@ -7,6 +7,8 @@ import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
 import { shellWord } from '../core/text/shell-word.ts'
 import { unsharedText } from '../core/text/unshared.ts'
 import type { JobRecord } from '../files/transfer/job-files.ts'
+import { SEPARATE_GROUPS } from '../lease/work/group-watch.ts'
+import { hasSeparateGroups } from './connected.ts'
 import type { JobResult, JobView } from './job.ts'
 
 export type Hazard = NonNullable<JobView['hazards']>[number]
@@ -73,11 +75,9 @@ export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['haz
   const ends = gangOf(job)?.members.map(({ peer }) => job.ends[endKey(job.attempt, peer)]?.end) ?? []
   // A program that failed or was stopped may not have come so far.
   const hasSucceeded = job.outcome?.cause === EndCause.succeeded
-  if (hasSucceeded && ends.length > 1 && ends.every((end) => end?.observed?.launchedAlone)) {
-    const warning = `the ${ends.length} providers never connected to each other, so each launcher ran alone. Remove single-node settings such as --standalone, and keep PYTHONPATH. If this is intended, pass --env WORLD_SIZE=1`
-    // This fails nothing, since a launcher may also start programs that need no process group.
-    hazards.push({ code: 'never-connected', warning })
-  }
+  // A training with `--sync` has met all its members itself, also those that it has lost since.
+  if (hasSucceeded && gangOf(job)?.sync?.started !== true && hasSeparateGroups(ends))
+    hazards.push({ code: 'never-connected', kind: 'wrong', warning: SEPARATE_GROUPS })
   const { unshared } = record ?? {}
   // The advice on a failure explains a missing file itself.
   const isExplained = unshared?.missingFile !== undefined && job.outcome?.cause === EndCause.failed

@@ -7451,11 +7451,17 @@ export namespace swarm {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Observed launchedAlone. */
-        launchedAlone: boolean;
-
         /** Observed databases. */
         databases: string[];
+
+        /** Observed hasGroup. */
+        hasGroup: boolean;
+
+        /** Observed isConfined. */
+        isConfined: boolean;
+
+        /** Observed reached. */
+        reached: number[];
 
         /**
          * Encodes the specified Observed message. Does not implicitly {@link swarm.Observed.verify|verify} messages.
@@ -7495,11 +7501,17 @@ export namespace swarm {
         /** Properties of an Observed. */
         interface $Properties {
 
-            /** Observed launchedAlone */
-            launchedAlone?: (boolean|null);
-
             /** Observed databases */
             databases?: (string[]|null);
+
+            /** Observed hasGroup */
+            hasGroup?: (boolean|null);
+
+            /** Observed isConfined */
+            isConfined?: (boolean|null);
+
+            /** Observed reached */
+            reached?: (number[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

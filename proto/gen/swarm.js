@@ -14700,14 +14700,17 @@ swarm.Observed = (function() {
 
 const Observed = function (properties) {
 this.databases = [];
+this.reached = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
 this[keys[i]] = properties[keys[i]];
 };
 
-Observed.prototype.launchedAlone = false;
 Observed.prototype.databases = $util.emptyArray;
+Observed.prototype.hasGroup = false;
+Observed.prototype.isConfined = false;
+Observed.prototype.reached = $util.emptyArray;
 
 Observed.encode = function (message, writer, _depth) {
 if (!writer)
@@ -14716,11 +14719,15 @@ if (_depth === $undefined)
 _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
-if (message.launchedAlone != null && $Object.hasOwnProperty.call(message, "launchedAlone") && message.launchedAlone !== false)
-writer.uint32(8).bool(message.launchedAlone);
 if (message.databases != null && message.databases.length)
 for (let i = 0; i < message.databases.length; ++i)
 writer.uint32(18).string(message.databases[i]);
+if (message.hasGroup != null && $Object.hasOwnProperty.call(message, "hasGroup") && message.hasGroup !== false)
+writer.uint32(24).bool(message.hasGroup);
+if (message.isConfined != null && $Object.hasOwnProperty.call(message, "isConfined") && message.isConfined !== false)
+writer.uint32(32).bool(message.isConfined);
+if (message.reached != null && message.reached.length)
+writer.uint32(42).uint32s(message.reached);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -14754,21 +14761,44 @@ break;
 }
 let wireType = tag & 7;
 switch (tag >>>= 3) {
-case 1: {
-if (wireType !== 0)
-break;
-if (value = reader.bool())
-message.launchedAlone = value;
-else
-delete message.launchedAlone;
-continue;
-}
 case 2: {
 if (wireType !== 2)
 break;
 if (!(message.databases && message.databases.length))
 message.databases = [];
 message.databases.push(reader.stringVerify());
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.hasGroup = value;
+else
+delete message.hasGroup;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.isConfined = value;
+else
+delete message.isConfined;
+continue;
+}
+case 5: {
+if (wireType === 2) {
+if (!(message.reached && message.reached.length))
+message.reached = [];
+reader.uint32s(message.reached);
+continue;
+}
+if (wireType !== 0)
+break;
+if (!(message.reached && message.reached.length))
+message.reached = [];
+message.reached.push(reader.uint32());
 continue;
 }
 }
@@ -14796,16 +14826,27 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults)
+if (options.arrays || options.defaults) {
 object.databases = [];
-if (options.defaults)
-object.launchedAlone = false;
-if (message.launchedAlone != null && $Object.hasOwnProperty.call(message, "launchedAlone"))
-object.launchedAlone = message.launchedAlone;
+object.reached = [];
+}
+if (options.defaults) {
+object.hasGroup = false;
+object.isConfined = false;
+}
 if (message.databases && message.databases.length) {
 object.databases = $Array(message.databases.length);
 for (let j = 0; j < message.databases.length; ++j)
 object.databases[j] = message.databases[j];
+}
+if (message.hasGroup != null && $Object.hasOwnProperty.call(message, "hasGroup"))
+object.hasGroup = message.hasGroup;
+if (message.isConfined != null && $Object.hasOwnProperty.call(message, "isConfined"))
+object.isConfined = message.isConfined;
+if (message.reached && message.reached.length) {
+object.reached = $Array(message.reached.length);
+for (let j = 0; j < message.reached.length; ++j)
+object.reached[j] = message.reached[j];
 }
 return object;
 };

@@ -43,6 +43,7 @@ export const ReasonCode = {
   setupScript: 'setup-script',
   background: 'background',
   input: 'input',
+  separateGroups: 'separate-groups',
   /** Only in stored outcomes. */
   logLimit: 'log-limit',
   noTunnel: 'no-tunnel',
@@ -175,10 +176,14 @@ export interface LeaseEnd extends LeaseRef, Reason {
   observed?: Observed
 }
 
-/** What a member saw the program do that can make its result wrong. It only causes warnings. */
+/** What a member saw the program do that can make its result wrong. */
 export interface Observed {
-  /** A launcher such as torchrun ran here, and the program had no connection to another member. */
-  launchedAlone: boolean
+  /** It started a process group or an MPI world. */
+  hasGroup: boolean
+  /** Such a group had ranks on this member only, although its launcher had the others too. */
+  isConfined: boolean
+  /** The ranks of the members to which it had a connection. */
+  reached: number[]
   /** The SQLite files in this member's shared directories that several members wrote. */
   databases: string[]
 }

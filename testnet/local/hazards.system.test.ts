@@ -1,6 +1,4 @@
-/** The summary names launchers that never connected, and SQLite files that several providers wrote. */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+/** The summary names SQLite files that several providers wrote. */
 import test, { type ExecutionContext } from 'ava'
 import type { JobView } from '../../node/jobs/job.ts'
 import { CAN_SHARE, RANKS } from './_sharing.ts'
@@ -13,30 +11,17 @@ test.before(async () => {
 })
 test.after.always(async () => await (stage as Stage | undefined)?.down())
 
-/** Runs a program that also exists under a launcher's name, and returns the paths or codes of the job's hazards. */
+/** Runs a program, and returns the paths or codes of the job's hazards. */
 async function hazardsOf(t: ExecutionContext, program: string, ...args: string[]): Promise<string[]> {
   const project = stage.folder(program)
-  writeFileSync(join(project, 'torchrun'), program)
   const flags = ['--nodes', '2', '--per-node', '--memory', '800MB', '--json', '-C', project, '-o', stage.output()]
   const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, ...args)
-  // Only the program with databases has results that are known to be wrong.
-  t.is(code, program === DATABASES ? 125 : 0, stderr)
+  t.is(code, 125, stderr)
   const { view, result } = JSON.parse(stdout) as Record<'view' | 'result', Pick<JobView, 'hazards'>>
   t.deepEqual(result.hazards, view.hazards)
   for (const { warning } of view.hazards ?? []) t.is(stderr.split(warning).length, 2, stderr)
   return view.hazards?.map((each) => each.path ?? each.code).sort() ?? []
 }
-
-it(`${NEEDS} a script's launchers that never connect get a warning, unless that is intended`, async (t) => {
-  const shared = CAN_SHARE ? ['--shared', 'out'] : []
-  const script = ['--', 'sh', '-c', 'true; python -I -S torchrun; true']
-  t.deepEqual(await hazardsOf(t, 'import time; time.sleep(3)', ...shared, ...script), ['never-connected'])
-  t.deepEqual(await hazardsOf(t, '', '--env', 'WORLD_SIZE=1', '--', 'python', 'torchrun'), [])
-})
-
-it(`${NEEDS} launchers that connect only for a moment get no warning`, async (t) => {
-  t.deepEqual(await hazardsOf(t, RANKS, '--', 'python', 'torchrun'), [])
-})
 
 const DATABASES = `${RANKS}
 import sqlite3

@@ -43,16 +43,20 @@ test(`a local wheel is installed on members whose paths differ ${NEEDS}`, async 
   t.is((await first.ok('run', '-y', ...flags, '--', 'python', 'main.py')).match(/has 1\.7/g)?.length, 2)
 })
 
-test(`the summary warns only if launchers never connect over streams ${NEEDS}`, async (t) => {
+/** Starts the thread by which Swarm knows a Gloo group, without Swarm's hooks. */
+const GLOO = "import time; open('/proc/self/comm', 'w').write('gloo_tcp_loop'); time.sleep(2)\n"
+
+test(`a group is reported only if the members never connect over streams ${NEEDS}`, async (t) => {
   const site = siteOf(t)
   const first = await site.user('first', { env: { SWARM_SANDBOX: 'process' } })
   const second = await site.user('second', { env: { SWARM_SANDBOX: 'process' } })
   await Promise.all([first.start(), second.start()])
   await second.invite(first)
-  const run = async (torchrun: string): Promise<string> => {
-    await first.write({ torchrun })
-    return await first.ok('run', '-y', '--json', '--nodes', '2', '--per-node', '--', 'python', 'torchrun')
+  const run = async (program: string): Promise<string> => {
+    await first.write({ 'main.py': program })
+    const flags = ['-y', '--json', '--no-strict', '--nodes', '2', '--per-node']
+    return await first.ok('run', ...flags, '--', 'sh', '-c', 'python -I -S main.py; true')
   }
-  t.regex(await run('pass'), /never-connected/)
-  t.notRegex(await run(RANKS), /never-connected/)
+  t.regex(await run(GLOO), /never-connected/)
+  t.notRegex(await run(GLOO + RANKS), /never-connected/)
 })

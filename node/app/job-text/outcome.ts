@@ -10,8 +10,12 @@ import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 /** Causes for which Swarm passes on the program's own exit code. */
 const PROGRAM_EXIT_CAUSES: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
 
-/** The program exited with 0, but did not run as it would have locally. */
-const DIFFERENCE_CODES: ReadonlySet<string | undefined> = new Set([ReasonCode.background, ReasonCode.input])
+/** The program did not run as it would have locally. */
+const DIFFERENCE_CODES: ReadonlySet<string | undefined> = new Set([
+  ReasonCode.background,
+  ReasonCode.input,
+  ReasonCode.separateGroups
+])
 
 const SIGKILL = 9
 /** Signal numbers. Like a shell, Swarm exits with 128 plus this number. */

@@ -35,6 +35,8 @@ export interface LeaseMpiOptions {
   privileged: Pick<Privileged, 'listen' | 'exec'>
   network: { readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
   openShell: () => Promise<Duplex>
+  /** Called when the `mpirun` of a member has connected to this one. */
+  onLaunch: (launcher: PeerId) => void
 }
 
 export class LeaseMpi {
@@ -81,10 +83,7 @@ export class LeaseMpi {
     }
     // Listen only if the sandbox has its own mount namespace, so that `root` is empty. With prefixed paths, Open MPI
     // would not find the launcher's working directory here, and would silently run in the home directory.
-    await Promise.all([
-      this.#writeFiles(mpiFiles(layout)),
-      root === '' && this.#listen(localMember.address, launcher.address)
-    ])
+    await Promise.all([this.#writeFiles(mpiFiles(layout)), root === '' && this.#listen(localMember.address, launcher)])
     this.#isFollower = localMember !== launcher
     this.#variables = mpiVariables(layout)
   }
@@ -100,15 +99,15 @@ export class LeaseMpi {
     if (exit?.code !== 0) throw new Error(`could not write the MPI host files to ${MPI_FOLDER}`)
   }
 
-  async #listen(address: string, launcherAddress: string): Promise<void> {
+  async #listen(address: string, launcher: { peer: PeerId; address: string }): Promise<void> {
     const { privileged, name, ended } = this.#options
     const listener = await privileged.listen(name, address, MPI_LAUNCH_PORT)
     listener.on('error', () => {})
     listener.on('connection', (socket: Socket) => {
       socket.on('error', () => {})
       // WireGuard authenticates the source address.
-      if (socket.remoteAddress !== launcherAddress || this.#sockets.size >= MAX_LAUNCHES) socket.destroy()
-      else void this.#serve(socket)
+      if (socket.remoteAddress !== launcher.address || this.#sockets.size >= MAX_LAUNCHES) socket.destroy()
+      else void this.#serve(socket, launcher.peer)
     })
     const close = (): void => {
       listener.close()
@@ -121,7 +120,8 @@ export class LeaseMpi {
   /**
    * A connection counts toward the limit until its shell closes, even if the agent disconnects before the shell starts.
    */
-  async #serve(socket: Socket): Promise<void> {
+  async #serve(socket: Socket, launcher: PeerId): Promise<void> {
+    this.#options.onLaunch(launcher)
     this.#sockets.add(socket)
     const shell = await this.#options.openShell().catch(() => undefined)
     if (shell !== undefined && !socket.destroyed) await new Promise((done) => pipeline(socket, shell, socket, done))

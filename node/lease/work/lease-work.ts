@@ -16,7 +16,6 @@ import { type DiskWatch, watchDisks } from './disk-watch.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
 import { type ConnectedParts, connectLeaseParts } from './wiring.ts'
-import { launchesAlone } from './launcher-watch.ts'
 import { LeaseStart } from './lease-start.ts'
 
 /**
@@ -72,7 +71,6 @@ export class LeaseWork {
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
   #isKilled = false
-  #launchedAlone = false
   #unpaidTimer: NodeJS.Timeout | undefined
   #maxFlushMs = Infinity
   /** Set in every process of the job, to correlate its output with this run. */
@@ -249,13 +247,10 @@ export class LeaseWork {
     await project.report()
     await (setup.isWanted ? check.announce() : check.report())
     this.parts.environment.compileBytecode()
-    const ended = new AbortController()
-    const launchedAlone = this.#watchLauncher(effect, ended.signal).catch(() => false)
-    const outcome = await this.parts.program
-      .run(effect, async (logFile) => await setup.run(logFile))
-      .finally(() => ended.abort())
+    const outcome = await this.parts.group.during(
+      async () => await this.parts.program.run(effect, async (logFile) => await setup.run(logFile))
+    )
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
-    if (outcome.cause === EndCause.succeeded) this.#launchedAlone = await launchedAlone
     this.parts.jobApi.flush()
     if (outcome.cause === EndCause.succeeded) this.parts.shared.throwIfBroken()
     const gpuFault = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
@@ -263,13 +258,6 @@ export class LeaseWork {
     const diskFullError = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
     if (diskFullError === undefined) return this.parts.reports.send({ type: 'programExited', outcome })
     this.parts.reports.fail(EndCause.runtimeFailed, new Error([diskFullError.message, ...outcome.lastLines].join('\n')))
-  }
-
-  async #watchLauncher({ command, rank }: StartProgram, ended: AbortSignal): Promise<boolean> {
-    const { privileged, name } = this.#options
-    const { network, program } = this.parts
-    if (rank === undefined || network.isAlone || (await program.fetchEnv())['WORLD_SIZE'] === '1') return false
-    return await launchesAlone({ command, network, ended, activity: async () => await privileged.activity(name) })
   }
 
   onRay(event: RayEvent): void {
@@ -380,13 +368,14 @@ export class LeaseWork {
     this.parts.network.release()
     const [log] = await Promise.all([this.#closeFiles(keepResults), this.parts.volumes.release()])
     const { lost } = this.parts.results
-    const observed = { launchedAlone: this.#launchedAlone, databases: [...this.parts.shared.databases] }
+    const observed = { ...this.parts.group.observed, databases: [...this.parts.shared.databases] }
+    const { hasGroup, isConfined, reached, databases } = observed
     this.parts.reports.stopped({
       output,
       log,
       ...(outOfMemory && { outOfMemory }),
       ...(lost && { lost }),
-      ...((observed.launchedAlone || observed.databases.length > 0) && { observed })
+      ...((hasGroup || isConfined || reached.length + databases.length > 0) && { observed })
     })
   }
 

@@ -52,6 +52,7 @@ import { LeaseShared } from '../shared/shared.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 import { breakpointRoute } from './breakpoint-route.ts'
+import { GroupWatch } from './group-watch.ts'
 import { syncRoute } from '../../files/job-api/sync.ts'
 
 /** `LeaseParts` plus the preparation steps, which depend on the other parts. */
@@ -65,6 +66,7 @@ export interface ConnectedParts extends LeaseParts {
   check: LeaseCheck
   rayDemand: RayDemand
   scaling: LeaseScaling
+  group: GroupWatch
   /** Lets the node's next start pack the job's files, if this process dies. */
   recordPacking: () => void
 }
@@ -128,9 +130,16 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       return { ...mpi.withVariables(await program.surroundings()), waitsForRay: context.isAheadOfRay() }
     }
   })
+  const group: GroupWatch = new GroupWatch({
+    ...context,
+    network,
+    env: async () => await program.fetchEnv(),
+    activity: async () => await options.privileged.activity(name)
+  })
   const mpi = new LeaseMpi({
     ...context,
     network,
+    onLaunch: (launcher) => group.reach(launcher),
     openShell: async () => await attachments.open('shell', signals.ended)
   })
   const program: LeaseProgram = new LeaseProgram({
@@ -167,6 +176,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const mayAttach = (): boolean => options.info()?.refusesAttach !== true
   jobApi.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
   jobApi.own.add(program.watchdog.route)
+  jobApi.own.add(group.route)
   jobApi.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   jobApi.own.add(
     new PackageIndex({
@@ -302,6 +312,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     attachments,
     bandwidth,
     mpi,
+    group,
     ports: new LeasePorts({
       ...context,
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address

@@ -26,7 +26,7 @@ import { coveredPythonProblem, type LocalMountsAndLogin, localMountsProblem, LOG
 import { markAsKept } from './sandbox/kept-files.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
-import { type JobActivity, readActivity } from './host/activity.ts'
+import { ActivityReader, type JobActivity } from './host/activity.ts'
 import { type JobUsage, readTraffic } from './usage.ts'
 import type { HostShell } from './network/host-shell.ts'
 import type { NetShell } from './network/net-shell.ts'
@@ -70,6 +70,7 @@ export class Job {
   /** Its link to the internet, if it has one. */
   #egress: EgressLink | undefined
   readonly #inputPipe = new InputPipe()
+  readonly #activity = new ActivityReader()
   #sandbox: Sandbox | undefined
   #workOverlay: FileHandle | undefined
   #tunnel: JobTunnel | undefined
@@ -368,7 +369,7 @@ export class Job {
 
   async activity(): Promise<JobActivity> {
     const networkPid = this.names.namespacePath === HOST_NETWORK ? undefined : this.#sandbox?.init.pid
-    return await readActivity(this.#host.cgroups.pids(this.names.cgroup), networkPid)
+    return await this.#activity.read(this.#host.cgroups.pids(this.names.cgroup), networkPid)
   }
 
   async awaitsInput(): Promise<boolean> {

@@ -382,7 +382,7 @@ export interface Privileged {
 
   /** The job's CPU time and memory usage. */
   usage(name: JobName): Promise<JobUsage>
-  /** The job's commands and TCP sockets at this moment. */
+  /** The job's process group and TCP sockets at this moment. */
   activity(name: JobName): Promise<JobActivity>
   /** Whether a process waits for data from the pipe of the job's last `exec` with `stdin: 'pipe'`. */
   awaitsInput(name: JobName): Promise<boolean>

@@ -45,8 +45,8 @@ interface Pair extends Pick<PairView, 'peer' | 'state' | 'why'> {
 }
 
 export class StreamMesh {
-  /** The ports of other members that this one has dialed. */
-  readonly dialedPorts = new Set<number>()
+  /** For each other member, the ports that were dialed in either direction. */
+  readonly ports = new Map<PeerId, Set<number>>()
   readonly #options: StreamMeshOptions
   readonly #pairs = new Map<PeerId, Pair>()
   /** The member at each routed address. */
@@ -80,7 +80,10 @@ export class StreamMesh {
         this.start(peer)
         await this.route(peer)
       },
-      connect: (target, port) => this.#connect(target, port, ipv4),
+      connect: (target, port) => {
+        this.#notePort(peer, port)
+        return this.#connect(target, port, ipv4)
+      },
       onChange: () => onChange?.()
     })
     this.#pairs.set(peer, { peer, ipv4, link, why, state: 'searching' })
@@ -205,12 +208,17 @@ export class StreamMesh {
   }
 
   async #open(address: string, port: number): Promise<Duplex> {
-    const { link, ipv4 } = this.#pairs.get(this.#routes.get(address) ?? '') ?? {}
+    const peer = this.#routes.get(address) ?? ''
+    const { link, ipv4 } = this.#pairs.get(peer) ?? {}
     // A provider that joins again has a new address.
     if (link === undefined || (address !== ipv4 && address !== HEAD_ADDRESS))
       throw new StreamError(`no member has the address ${address}`)
-    this.dialedPorts.add(port)
+    this.#notePort(peer, port)
     return await link.open(address === HEAD_ADDRESS ? Target.head : Target.member, port)
+  }
+
+  #notePort(peer: PeerId, port: number): void {
+    this.ports.set(peer, (this.ports.get(peer) ?? new Set<number>()).add(port))
   }
 
   async #connect(target: number, port: number, from: string): Promise<Socket> {

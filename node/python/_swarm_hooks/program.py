@@ -56,13 +56,10 @@ def install_for_launchers() -> None:
     launchers.prepare(getattr(sys, "argv", [""]))
     require("accelerate.commands.launch", launchers.prepare_embedded_accelerate)
     if is_joint:
-        observe("torch.optim.optimizer", lazy("_swarm_ray.trainings", "watch"))
         require("torch.distributed.distributed_c10d", launchers.note_process_group)
     if is_joint and "SWARM_NODE_GPUS" in os.environ:
         require("torch.distributed.distributed_c10d", lazy("_swarm_ray.total", "check_process_group"))
         require("torch.utils.data.distributed", lazy("_swarm_ray.total", "check_sampler"))
-        # torch 1 has no hooks for steps.
-        observe("torch.optim.optimizer", lazy("_swarm_ray.total", "check_steps"))
 
 
 def _replace_init(ray: "Any") -> None:

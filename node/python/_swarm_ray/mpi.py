@@ -9,6 +9,7 @@ import traceback
 from typing import NamedTuple
 
 from _swarm_hooks.finder import stop
+from _swarm_ray.groups import tell
 
 _OPEN_MPI = tuple(f"OMPI_COMM_WORLD_{name}" for name in ("RANK", "SIZE", "LOCAL_RANK", "LOCAL_SIZE"))
 _MPICH = ("PMI_RANK", "PMI_SIZE", "MPI_LOCALRANKID", "MPI_LOCALNRANKS")
@@ -40,10 +41,12 @@ def prepare() -> None:
     of_member = [os.environ.get("SWARM_NODE_RANK", ""), os.environ.get("SWARM_NUM_NODES", ""), "0", "1"]
     if [os.environ.get(name) for name in _TORCH] == of_member:
         os.environ.update(zip(_TORCH, map(str, own)))
-    if own.local_size == own.size > 1:
+    if own.local_size == own.size > 1 and tell("confined").get("mustStop", True):
         nodes = len(os.environ["SWARM_MPI_HOSTS"].split(","))
         advice = "Remove its host and mapping flags. If this is intended, pass --env SWARM_MPI=local"
         stop(f"mpirun put all MPI processes on 1 of the {nodes} providers. {advice}")
+    if own.local_rank == 0:
+        tell("started")
 
 
 def report_missing_launcher() -> None:
@@ -54,7 +57,10 @@ def report_missing_launcher() -> None:
         f"put `mpirun -n {nodes}` before the command. If this is intended, pass --env SWARM_MPI=local"
     )
     # Libraries such as Lightning import it only to look for a launcher, and torchrun connects its workers itself.
-    if "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_required_by_program():
+    is_needed = (
+        "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_required_by_program()
+    )
+    if tell("working" if is_needed else "started").get("mustStop", is_needed):
         sys.exit(message)
     print(message, file=sys.stderr, flush=True)
 

@@ -86,21 +86,3 @@ def check_sampler(module: Any) -> None:
             _refuse_training(f"rank {rank} of {size} reads the data as rank {self.rank} of {self.num_replicas}")
 
     module.DistributedSampler.__init__ = __init__
-
-
-def check_steps(module: Any) -> None:
-    """By its first step, a training has joined the other members. `module` is `torch.optim.optimizer`."""
-    gpus = counts()
-    is_checked = False
-
-    def check(*_: object) -> None:
-        nonlocal is_checked
-        if is_checked:
-            return
-        is_checked = True
-        distributed = sys.modules["torch.distributed"]
-        size = distributed.get_world_size() if distributed.is_available() and distributed.is_initialized() else 1
-        if size != sum(gpus):
-            _refuse_training(f"this process trains with {size} of {sum(gpus)} ranks")
-
-    module.register_optimizer_step_pre_hook(check)

@@ -25,7 +25,7 @@ function step(name: string, ...command: string[]): Step {
       '--',
       ...command
     ],
-    check: ({ find, output, stdout }, expect) => {
+    check: ({ find, output }, expect) => {
       const ranks = find('rank.json').map((file) => JSON.parse(readFileSync(join(output, file), 'utf8')) as Rank)
       const rankLabels = ranks.map(({ rank, world }) => `${rank} of ${world}`).sort()
       expect('two providers join one training run', rankLabels.join() === '0 of 2,1 of 2', rankLabels.join())
@@ -35,7 +35,6 @@ function step(name: string, ...command: string[]): Step {
         ranks.every(({ steps }) => steps === 8),
         ranks.map(({ steps }) => steps).join()
       )
-      expect('there is no warning about separate training runs', !stdout.includes('trains a separate model'))
     }
   }
 }

@@ -24,7 +24,6 @@ function step(name: string, flags: readonly string[], { command, comesBack, says
     check: ({ find, stdout }, expect) => {
       for (const file of comesBack) expect(`${file} came back`, find(file).length > 0, find('**').join(', '))
       if (says !== undefined) expect(`it prints ${says}`, stdout.includes(says))
-      expect('there is no warning about separate training runs', !stdout.includes('trains a separate model'))
     }
   }
 }

@@ -3,7 +3,7 @@
  * other member. Together the members form the job's mesh. A connection is a WireGuard tunnel, or libp2p streams as a
  * fallback. The Commit is the requester's signed message that lists the members.
  */
-import { BlockList } from 'node:net'
+import { BlockList, isIPv6 } from 'node:net'
 import type { Effect } from '../../../../protocol/effects.ts'
 import {
   type Endpoint,
@@ -22,6 +22,7 @@ import { PATHS_VERSION } from '../../../network/paths/probe-wire.ts'
 import type { PairView } from '../../../network/paths/view.ts'
 import { type ConnectionDiagnostics, explainNoConnection } from '../../../network/paths/why-apart.ts'
 import { PrivilegedError } from '../../../machine/privileged/error.ts'
+import type { JobActivity } from '../../../machine/privileged/host/activity.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { type MeshMode, type Side, streamHint, whyStreams } from '../../../network/streams/choice.ts'
 import type { Traffic } from '../../../network/streams/framed.ts'
@@ -160,22 +161,20 @@ export class LeaseNetwork {
     return this.members.find((member) => member.address === address)?.peer
   }
 
-  /** The mesh addresses that may be another member's. */
-  otherAddresses(): BlockList {
-    const { self, job } = this.#options
-    const others = new BlockList()
-    others.addAddress(HEAD_ADDRESS)
-    for (const { peer, index } of this.#joinEffect?.members.filter((each) => each.peer !== self) ?? []) {
-      const { ipv4, ipv6 } = memberAddresses(job, peer, index)
-      others.addAddress(ipv4)
-      others.addAddress(ipv6, 'ipv6')
-    }
-    return others
-  }
-
-  /** The ports of other members that were dialed over streams. */
-  get streamPorts(): Iterable<number> {
-    return this.#streams?.dialedPorts ?? []
+  /** The members at the other ends of the job's sockets and of all streams so far, with the ports that are known. */
+  connections(sockets: JobActivity['sockets']): Array<{ peer: PeerId; ports: number[] }> {
+    return (this.#joinEffect?.members ?? []).flatMap(({ peer, index }) => {
+      const { ipv4, ipv6 } = memberAddresses(this.#options.job, peer, index)
+      const addresses = new BlockList()
+      addresses.addAddress(ipv4)
+      addresses.addAddress(ipv6, 'ipv6')
+      if (peer === this.#joinEffect?.head) addresses.addAddress(HEAD_ADDRESS)
+      const own = sockets.filter(({ remoteAddress: at }) => addresses.check(at, isIPv6(at) ? 'ipv6' : 'ipv4'))
+      return [
+        ...own.map(({ localPort, remotePort }) => ({ peer, ports: [localPort, remotePort] })),
+        ...[...(this.#streams?.ports.get(peer) ?? [])].map((port) => ({ peer, ports: [port] }))
+      ]
+    })
   }
 
   /** How this member reaches the others. */

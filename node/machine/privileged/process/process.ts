@@ -68,7 +68,7 @@ export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'p
     oomKills: async (name) => sandboxes.get(name).supervisor.oomKills,
     guardMemory: (name, reservation) => sandboxes.guard.watch(name, name, reservation),
     usage: async (name) => await sandboxes.get(name).usage(),
-    activity: async () => ({ commands: [], sockets: [] }),
+    activity: async (name) => await sandboxes.get(name).supervisor.activity(),
     awaitsInput: async (name) => await sandboxes.get(name).supervisor.awaitsInput(),
     diskUsageMib: async (name) => await sandboxes.get(name).layout.diskUsageMib(),
     destroy: (name) => sandboxes.destroy(name),

@@ -6,6 +6,7 @@ import { constants } from 'node:os'
 import { createInterface } from 'node:readline'
 import { PassThrough, type Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
+import { ActivityReader, type JobActivity } from '../host/activity.ts'
 import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { lastLines } from '../host/command.ts'
 import { identifyProcess, type ProcessId, signalProcess } from '../host/process-table.ts'
@@ -39,6 +40,7 @@ export class Supervisor {
   readonly #child: ChildProcess
   readonly #pending = new Map<number, (message: Message) => void>()
   readonly #exitHandlers = new Map<number, (code: number) => void>()
+  readonly #activity = new ActivityReader()
   #lastId = 0
   #inputInode = 0
   #hasEnded = false
@@ -135,6 +137,10 @@ export class Supervisor {
       for (const socket of sockets.values()) socket.destroy()
       throw error
     }
+  }
+
+  async activity(): Promise<JobActivity> {
+    return await this.#activity.read((await this.ask<{ pids: number[] }>({ verb: 'pids' })).pids, undefined)
   }
 
   async awaitsInput(): Promise<boolean> {

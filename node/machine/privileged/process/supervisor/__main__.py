@@ -98,6 +98,8 @@ class Supervisor:
                 with tree.reading_as(self.config.get("uid")):
                     is_awaited = readers.is_awaited(request["inode"], pids)
                 tell(id=request["id"], isAwaited=is_awaited)
+            elif request["verb"] == "pids":
+                tell(id=request["id"], pids=[each.pid for each in tree.descendants()])
             elif request["verb"] == "evict":
                 self.evict(self.memory(tree.descendants())[1])
                 tell(id=request["id"])
