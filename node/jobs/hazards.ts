@@ -78,6 +78,10 @@ export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['haz
   // A training with `--sync` has met all its members itself, also those that it has lost since.
   if (hasSucceeded && gangOf(job)?.sync?.started !== true && hasSeparateGroups(ends))
     hazards.push({ code: 'never-connected', kind: 'wrong', warning: SEPARATE_GROUPS })
+  if (hasSucceeded && job.result?.sync?.savedBy) {
+    const warning = 'rank 0 was lost, and with it the files that it saves. Swarm has saved only the final weights'
+    hazards.push({ code: 'lost-rank-0', kind: 'missing', warning })
+  }
   const { unshared } = record ?? {}
   // The advice on a failure explains a missing file itself.
   const isExplained = unshared?.missingFile !== undefined && job.outcome?.cause === EndCause.failed

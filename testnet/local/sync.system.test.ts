@@ -65,7 +65,8 @@ it(`${NEEDS} the lead is killed and a member is taken back, while a replacement 
   await run.waitFor('stderr', /replacement for 0 reads b'first'/)
   await stage.swarm(at(2), 'provider', 'end', job)
   const { code, stdout, stderr } = await run.ended
-  t.is(code, 0, stderr)
+  t.is(code, 125, stderr)
+  t.regex(stderr, /rank 0 was lost[\s\S]*--accept-loss/)
   const { view } = JSON.parse(stdout) as { view: JobView }
   t.is(view.attempt, attempt)
   t.deepEqual(readdirSync(view.output).sort(), [at(1).name, 'log.txt'].sort())
