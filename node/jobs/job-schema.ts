@@ -299,6 +299,7 @@ const ProviderResultSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'folder', 'reason'),
   sizeBytes: Count,
   missing: z.boolean().describe('the provider had no result or was unreachable'),
+  isBackup: z.literal(true).optional().describe('the provider was lost, and the files are those of its last backup'),
   leftBehind: z
     .string()
     .optional()

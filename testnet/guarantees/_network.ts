@@ -51,10 +51,12 @@ export class Network {
   readonly #image = join(this.#site.shared, 'image.tar')
   readonly #machines = new Map<string, TestMachine>()
   readonly #isManaged: boolean
+  readonly #requesterEnv: Variables
   #hub: Running | undefined
 
   /** In a managed network, the requester is the admin, and each provider is a member of its own name. */
-  constructor({ isManaged = false } = {}) {
+  constructor({ isManaged = false, requesterEnv = {} } = {}) {
+    this.#requesterEnv = requesterEnv
     this.#isManaged = isManaged
   }
 
@@ -75,7 +77,7 @@ export class Network {
       writeFileSync(this.#image, savedImages('docker', [miniImage([hostLayer()])], ['tools:1']))
 
     const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hubPort}`, SWARM_PACKAGE_INDEXES: ',' }
-    const requester = await site.root('requester', { env: { ...env, SWARM_OFFER: 'false' } })
+    const requester = await site.root('requester', { env: { ...env, ...this.#requesterEnv, SWARM_OFFER: 'false' } })
     this.#machines.set('requester', await requester.start())
     if (this.#isManaged) await requester.manageNetwork()
     const common = { ...env, ...(packages && (await this.#makeIndex(packages))) }

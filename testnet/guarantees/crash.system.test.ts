@@ -1,14 +1,18 @@
 /**
- * A provider whose node was killed returns what its job had written, in every sandbox.
+ * A provider whose node was killed returns what its job had written, in every sandbox. Until then, its backup does.
  * `TEST_ROWS='userns|image'` runs only the rows whose titles match.
  */
+import { createHash } from 'node:crypto'
 import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { LOST_NOTE } from '../../node/files/transfer/result-notes.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
+import type { JobResult } from '../../node/jobs/job.ts'
+import type { LogLine } from '../../protocol/checker/checker.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
-import { output } from '../rootless/command.ts'
+import { output, run } from '../rootless/command.ts'
+import type { TestMachine } from '../rootless/machine.ts'
 import { missingSitePrerequisites } from '../rootless/site.ts'
 import { SANDBOXES } from './_columns.ts'
 import { Network, type Placement, providersOf } from './_network.ts'
@@ -23,16 +27,34 @@ const PROGRAM = [
   'sleep 600'
 ].join('\n')
 
-const rows = SANDBOXES.filter((sandbox) => new RegExp(process.env['TEST_ROWS'] ?? '').test(sandbox)).map(
-  (sandbox): Placement => ({ workload: 'job', sandbox })
-)
+/** Works through a queue. A run that began with its first input waits after the second, for the crash. */
+const RESUMING = [
+  '[ "${NODE_RANK:-0}" = "$WRITER" ] || { [ -e latest ] || sleep 600; exit; }',
+  '[ -e latest ] || { first=1; mkdir empty; }',
+  'for input in queue/*; do',
+  '  cat "$input" >> rows.txt; cp rows.txt "model-${input#*/}"; ln -sf "$PWD/model-${input#*/}" latest; rm "$input"',
+  '  [ "$first$input" != 1queue/2 ] || { echo saved; sleep 600; }',
+  'done',
+  'rmdir empty'
+].join('\n')
+
+const isChosen = (title: string): boolean => new RegExp(process.env['TEST_ROWS'] ?? '').test(title)
+const rows = SANDBOXES.filter(isChosen).map((sandbox): Placement => ({ workload: 'job', sandbox }))
+const backupRows = (
+  [
+    { title: 'backup of a job', workload: 'job', sandbox: 'full', writer: 0 },
+    { title: 'backup in an image', workload: 'job', sandbox: 'image', writer: 0 },
+    { title: 'backup of rank 0', workload: 'per-node', sandbox: 'full', writer: 0 },
+    { title: 'backup of rank 1', workload: 'per-node', sandbox: 'full', writer: 1 }
+  ] as const
+).filter(({ title }) => isChosen(title))
 let network: Network
 
 if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
-    network = new Network()
-    await network.up(rows)
+    network = new Network({ requesterEnv: { TEST_BACKUP_EVERY_MS: '3000' } })
+    await network.up([...rows, ...backupRows])
   })
   ava.after.always(async () => await network.down())
 }
@@ -58,6 +80,84 @@ for (const row of rows.filter(({ sandbox }) => sandbox === 'full'))
     t.is(statSync(own).uid, 0)
   })
 
+for (const row of backupRows)
+  test(`${NEEDS} ${row.title}: after a crash, the same command resumes`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { requester } = network
+    const name = row.title.replaceAll(' ', '-')
+    const queue = [1, 2, 3].map((number) => [`${name}/queue/${number}`, `row ${number}\n`])
+    await requester.write({ [`${name}/program.sh`]: RESUMING, ...Object.fromEntries(queue) })
+    const size = row.workload === 'per-node' ? ['--nodes=2', '--per-node'] : []
+    const flags = [`--name=${name}`, '--ray=none', '--wait=5m', `--env=WRITER=${row.writer}`, ...size]
+    const argv = ['swarm', 'run', '--yes', ...flags, ...network.flagsOf(row), '--', 'sh', 'program.sh']
+    const submit = async () => await run(requester.command(['env', '-C', network.folderOf(name), ...argv]))
+    const read = (path: string): string => readFileSync(join(network.folderOf(name), path), 'utf8')
+
+    const crashed = submit()
+    const { job, members } = await network.until(async () =>
+      (await network.jobs(name)).find(({ phase }) => phase === 'running')
+    )
+    await untilCopied(job)
+    const provider = network.machine(members.find(({ roles }) => roles.includes('head') === (row.writer === 0))!.name)
+    await crash(provider)
+    // Without another member that has seen the crash, a script would wait ten minutes for the provider.
+    if (members.length === 1) await requester.swarm('cancel', job)
+    const { code, stderr } = await crashed
+    await restart(provider)
+    t.is(code, members.length === 1 ? 124 : 123, stderr)
+    t.regex(stderr, /its last backup, taken \d+ s before the job ended.*--min-nodes/)
+
+    const resumed = await submit()
+    t.is(resumed.code, 0, `${stderr}\n${resumed.stderr}`)
+    t.deepEqual([read('rows.txt'), read('latest')], ['row 1\nrow 2\nrow 3\n', 'row 1\nrow 2\nrow 3\n'])
+  })
+
+for (const row of backupRows.filter(({ sandbox, writer }) => sandbox === 'full' && writer === 0))
+  test(`${NEEDS} ${row.title}: what it has is not sent again with the result`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { requester } = network
+    const name = `sent-once-${row.workload}`
+    const program = [
+      '[ "${NODE_RANK:-0}" = 0 ] || exit 0',
+      'for name in kept grown changed; do head -c 3000000 /dev/urandom > $name; done',
+      'until [ -e /tmp/go ]; do sleep 0.2; done',
+      'echo more >> grown; printf other | dd of=changed bs=1 seek=2000000 conv=notrunc',
+      'cat kept grown changed | sha256sum > sum'
+    ]
+    await requester.write({ [`${name}/program.sh`]: program.join('\n') })
+    await network.start(row, { name, command: 'sh program.sh' })
+    const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
+    await untilCopied(job, 9e6)
+    await requester.ok('job', 'exec', job, '--rank=0', '--', 'touch', '/tmp/go')
+    await requester.swarm('job', 'wait', job)
+    const read = (file: string): Buffer => readFileSync(join(network.folderOf(name), file))
+    const content = Buffer.concat(['kept', 'grown', 'changed'].map(read))
+    t.is(String(read('sum')), `${createHash('sha256').update(content).digest('hex')}  -\n`)
+    const downloads = network.events(requester).filter((line) => line.job === job && line.event === 'result:remainder')
+    t.deepEqual(
+      downloads.map((line) => Math.round(Number(line['sizeBytes']) / 1e6)),
+      [3]
+    )
+  })
+
+/** The first copy may have only the folder of the lists. */
+async function untilCopied(job: string, minBytes = 1): Promise<void> {
+  const copies = () =>
+    network.events(network.requester).filter((line) => line.job === job && line.event === 'storage:copied')
+  const isWhole = (line: LogLine): boolean => Number(line['bytes']) >= minBytes
+  await network.until(async () => copies().find(isWhole))
+}
+
+async function crash(provider: TestMachine): Promise<void> {
+  const { pid } = await provider.json<{ pid: number }>('status')
+  await output(provider.command(['sh', '-c', `kill -9 ${pid}`]))
+}
+
+/** A confined node's monitor needs a moment to exit. */
+async function restart(provider: TestMachine): Promise<void> {
+  await network.until(async () => (await provider.swarm('start', '--detach')).code === 0 || undefined)
+}
+
 /** Returns the files of the result by their names. Throws unless the job has failed. */
 async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Promise<Record<string, string>> {
   const { requester } = network
@@ -68,17 +168,16 @@ async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Pr
   const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
   await network.until(async () => (await network.log(job)).includes('saved') || undefined)
 
-  const { pid } = await provider.json<{ pid: number }>('status')
-  await output(provider.command(['sh', '-c', `kill -9 ${pid}`]))
-  // A confined node's monitor needs a moment to exit.
-  await network.until(async () => (await provider.swarm('start', '--detach')).code === 0 || undefined)
+  await crash(provider)
+  await restart(provider)
 
   const { code, stderr } = await requester.swarm('job', 'wait', job)
   if (code !== 123) throw new Error(`the job ended with ${code}:\n${stderr}`)
   await network.until(
     async () => (await requester.swarm('job', 'result', job)).stderr.includes('the last writes') || undefined
   )
-  const folder = join((await network.jobs(name))[0]!.output, provider.place.name)
+  const { stdout } = await requester.swarm('job', 'result', job, '--json')
+  const { folder } = (JSON.parse(stdout) as JobResult).providers[0]!
   const paths = globSync('*.{pt,txt}', { cwd: folder, exclude: [LOST_NOTE] })
   return Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }

@@ -4201,6 +4201,8 @@ export interface Operations {
         sizeBytes: number
         /** the provider had no result or was unreachable */
         missing: boolean
+        /** the provider was lost, and the files are those of its last backup */
+        isBackup?: true | undefined
         /** sockets, links to nothing and deleted files; the result is complete without them */
         leftBehind?: string | undefined
         /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */
@@ -4227,6 +4229,8 @@ export interface Operations {
             sizeBytes: number
             /** the provider had no result or was unreachable */
             missing: boolean
+            /** the provider was lost, and the files are those of its last backup */
+            isBackup?: true | undefined
             /** sockets, links to nothing and deleted files; the result is complete without them */
             leftBehind?: string | undefined
             /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */

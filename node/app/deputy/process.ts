@@ -5,6 +5,7 @@ import { homedir, tmpdir } from 'node:os'
 import { Duplex } from 'node:stream'
 import { json } from 'node:stream/consumers'
 import { type Config, loadConfig } from '../../core/config/index.ts'
+import { setQuota } from '../../core/disk/disk-space.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import {
   CONNECTION_WINDOW_BYTES,
@@ -113,6 +114,7 @@ async function runNode(
       const client = apiClient(socket)
       const root = `${config.dataDir}-remote`
       const retention = new Retention({ client, root, quotaBytes, usedBytes: async () => await diskUsage(homedir()) })
+      setQuota(async () => quotaBytes - (await diskUsage(homedir())))
       const logins = new DeputyLogins({
         data: node.data,
         dataDir: config.dataDir,

@@ -174,7 +174,8 @@ export function endLines(
   receipts: readonly ReceiptJson[],
   deletion = ''
 ): string {
-  const mayStillArrive = view.mayGetFiles === true && result?.providers.some(({ missing }) => missing) === true
+  const mayStillArrive =
+    view.mayGetFiles === true && result?.providers.some(({ missing, isBackup }) => missing || isBackup) === true
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',

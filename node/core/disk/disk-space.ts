@@ -35,6 +35,18 @@ export async function usableBytes(dir: string): Promise<number> {
   return Math.max(0, space.freeMib - reserveMibOf(space)) * MIB
 }
 
+/** The bytes that are left of a deputy's quota. Like the reserve, it is process-wide. */
+let quotaLeft = async (): Promise<number> => Infinity
+
+export function setQuota(bytesLeft: () => Promise<number>): void {
+  quotaLeft = bytesLeft
+}
+
+/** What the node may store unasked: it stays above the disk's reserve, and within its quota. */
+export async function spareBytes(dir: string): Promise<number> {
+  return Math.min(await usableBytes(dir), await quotaLeft())
+}
+
 /** Error codes for a full disk or an exceeded quota. LevelDB has a single code for all I/O errors. */
 const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT', 'LEVEL_IO_ERROR']
 

@@ -28,6 +28,9 @@ export interface TarEntry extends TarHeader {
   content: () => AsyncGenerator<Buffer>
 }
 
+/** An entry as it is read, with the offset of its content in the tar stream. */
+type PlacedEntry = TarEntry & { contentOffset: number }
+
 /**
  * Reads an archive to its end, calling `onEntry` for each entry in order. Resolves with its trailer: the first bytes
  * after the end of the tar stream.
@@ -36,7 +39,7 @@ export interface TarEntry extends TarHeader {
 export async function readTar(
   file: string,
   { maxUnpackedBytes, signal }: { maxUnpackedBytes: number; signal?: AbortSignal | undefined },
-  onEntry: (entry: TarEntry) => Promise<void> | void
+  onEntry: (entry: PlacedEntry) => Promise<void> | void
 ): Promise<Buffer> {
   const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }
   const zstd = decompressZstd({ params, chunkSize: CHUNK_BYTES })
@@ -54,7 +57,7 @@ export async function readTar(
 export async function readEntries(
   source: AsyncIterable<Buffer>,
   maxUnpackedBytes: number,
-  onEntry: (entry: TarEntry) => Promise<void> | void
+  onEntry: (entry: PlacedEntry) => Promise<void> | void
 ): Promise<Buffer> {
   await using bytes = limitBytes(source, maxUnpackedBytes)
   const stream = new TarStream(bytes)
@@ -90,6 +93,7 @@ class TarStream {
   /** The current chunk, and the read offset within it. */
   #chunk: Buffer = Buffer.alloc(0)
   #offset = 0
+  #chunkStart = 0
   /** The unread bytes of the current entry's content and of its zero padding. */
   #remaining = { content: 0, padding: 0 }
 
@@ -98,7 +102,7 @@ class TarStream {
   }
 
   /** The next entry, or undefined after the last one. */
-  async next(): Promise<TarEntry | undefined> {
+  async next(): Promise<PlacedEntry | undefined> {
     const overrides: TarOverrides = {}
     for (let zeroBlocks = 0; zeroBlocks < 2; ) {
       if (!this.#skipBuffered()) await this.#skipRest()
@@ -118,7 +122,7 @@ class TarStream {
       const entry = readHeader(block, overrides)
       if (entry === undefined) throw invalidArchiveError('an extended header is not valid')
       this.#begin(entry.sizeBytes)
-      return Object.assign(entry, { content: () => this.#content() })
+      return Object.assign(entry, { content: () => this.#content(), contentOffset: this.#chunkStart + this.#offset })
     }
     return undefined
   }
@@ -191,6 +195,7 @@ class TarStream {
     while (this.#offset === this.#chunk.length) {
       const { value, done } = await this.#source.next()
       if (done === true) return undefined
+      this.#chunkStart += this.#chunk.length
       this.#chunk = value
       this.#offset = 0
     }

@@ -1,16 +1,24 @@
 /** Reads the files of one member from a job's backup. `_swarm_saving/index.py` describes the format. */
-import { constants, createReadStream } from 'node:fs'
-import { chmod, copyFile, readFile, utimes, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { createReadStream } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { ArchiveScan } from '../archive/inspect.ts'
+import { ARCHIVE_LIMITS } from '../archive/limits.ts'
 import { pathProblem } from '../archive/names.ts'
+import { EntryWriter } from '../archive/write-entries.ts'
 import { OUTSIDE_FOLDERS } from '../output-schema.ts'
 import type { DiskStore } from './disk-store.ts'
 
 /** In a backup, the numbers of workers that joined a running attempt start here. The other members have their rank. */
 export const FIRST_ADDED = 100_000
 const MAX_LIST_BYTES = 128 * 1024 * 1024
+
+/** The types of tar entries. */
+const FILE = '0'
+const HARD_LINK = '1'
+const LINK = '2'
+const FOLDER = '5'
 
 const Count = z.int().min(0)
 /** A link has neither `key` nor `parts`. A part is the key of an object, an offset in it and a number of bytes. */
@@ -22,6 +30,9 @@ const SavedFile = z.object({
   mode: Count.optional(),
   /** Set if the file was still being written: `lines` for text that ends with a whole line, or else `torn`. */
   open: z.string().optional(),
+  link: z.string().optional(),
+  /** The same for all hard links to one file. */
+  twin: z.string().optional(),
   key: z.string().optional(),
   parts: z.array(z.tuple([z.string(), Count, Count])).optional()
 })
@@ -35,6 +46,11 @@ export const MemberList = z
     experiments: SavedFiles,
     parted: SavedFiles,
     replaced: z.array(z.string()).default([]),
+    deleted: z.array(z.string()).default([]),
+    /** The time, the mode, and whether it is empty. */
+    folders: z.record(z.string(), z.tuple([z.number(), Count, z.boolean()])).default({}),
+    /** In the lead's list: the lists of the other members at the same moment. */
+    others: z.array(z.object({ peer: z.string(), key: z.string() })).default([]),
     leftOut: z.record(z.string(), z.boolean()).default({})
   })
   .transform(({ files, experiments, parted, ...rest }) => ({ ...rest, files: { ...files, ...experiments, ...parted } }))
@@ -77,13 +93,13 @@ export function resultPathOf(savedPath: string): string {
   return MERGED_AREAS.includes(area) ? rest.join('/') : savedPath
 }
 
-/** The regular files outside of `~/ray_results`, by their paths in a result. */
-export function byResultPath(files: Record<string, SavedFile>): Map<string, SavedFile> {
+/** The files outside of `~/ray_results`, by their paths in a result. By default, only the regular ones. */
+export function byResultPath(files: Record<string, SavedFile>, isWanted = isWritable): Map<string, SavedFile> {
   const found = new Map<string, SavedFile>()
   for (const area of [...MERGED_AREAS, 'repository', ...OUTSIDE_FOLDERS])
     for (const [savedPath, file] of Object.entries(files)) {
       let path = resultPathOf(savedPath)
-      if (!savedPath.startsWith(`${area}/`) || !isWritable(path, file)) continue
+      if (!savedPath.startsWith(`${area}/`) || !isWanted(path, file)) continue
       while (found.has(path)) path = `${area}/${path}`
       found.set(path, file)
     }
@@ -100,33 +116,49 @@ export function isStored(objects: BackupObjects, { key, parts = [] }: SavedFile)
 }
 
 export function totalBytes(objects: BackupObjects, files: Iterable<SavedFile>): number {
-  const sizes = [...files].flatMap(
-    ({ key = '', parts }) => parts?.map(([, , size]) => size) ?? objects.sizeOf(key) ?? 0
-  )
+  const sizes = [...files].flatMap((file) => partsOf(objects, file).map(([, , size]) => size))
   return sizes.reduce((sum, size) => sum + size, 0)
 }
 
+/**
+ * Writes the files into a new folder, with the checks of an archive. Returns a message for each one that is left out.
+ * @param emptyFolders paths in the result
+ */
 export async function writeSavedFiles(
   objects: BackupObjects,
   files: Map<string, SavedFile>,
-  folder: string
-): Promise<void> {
-  for (const [path, { key, parts, mtime, mode }] of files) {
-    const target = `${folder}/${path}`
-    await makeFolder(dirname(target))
-    if (key === undefined) await joinParts(objects, parts, target)
-    else await copyFile(await objects.fetch(key), target, constants.COPYFILE_FICLONE)
-    // Not every file system has modes, or takes a time.
-    if (mode !== undefined) await chmod(target, (mode & 0o755) | 0o600).catch(() => {})
-    if (mtime !== undefined) await utimes(target, mtime / 1e9, mtime / 1e9).catch(() => {})
+  folder: string,
+  emptyFolders: readonly string[] = []
+): Promise<string[]> {
+  await makeFolder(folder)
+  const scan = new ArchiveScan(ARCHIVE_LIMITS.maxEntries, 'leaveOut')
+  const writer = new EntryWriter(folder, true, true)
+  const add = async (flag: string, path: string, file: SavedFile, target = ''): Promise<void> => {
+    const mode = ((file.mode ?? 0o644) & 0o755) | 0o600
+    const entry = { flag, path, target, mode, isExecutable: false, sizeBytes: totalBytes(objects, [file]) }
+    const accepted = scan.contents.entries.length
+    scan.add(entry)
+    if (scan.contents.entries.length === accepted) return
+    await writer.add({ ...entry, content: () => contentOf(objects, file) })
+    if (file.mtime !== undefined) await writer.setTime(path, file.mtime / 1e9)
   }
+  const firstNames = new Map<string | undefined, string>()
+  for (const [path, file] of files) {
+    const target = file.link ?? firstNames.get(file.twin)
+    await add(target === undefined ? FILE : file.link === undefined ? HARD_LINK : LINK, path, file, target)
+    if (file.twin !== undefined && target === undefined) firstNames.set(file.twin, path)
+  }
+  for (const path of emptyFolders) await add(FOLDER, path, { by: [], mode: 0o755 })
+  return [...scan.contents.leftOut, ...writer.leftOut]
 }
 
-async function joinParts(objects: BackupObjects, parts: SavedFile['parts'], target: string): Promise<void> {
-  await writeFile(target, '')
-  for (const [key, start, size] of parts ?? []) {
-    if (size === 0) continue
-    const part = createReadStream(await objects.fetch(key), { start, end: start + size - 1 })
-    await writeFile(target, part, { flag: 'a' })
-  }
+/** Where the bytes of a file are: the key of an object, an offset in it and a number of bytes. */
+export function partsOf(objects: BackupObjects, { key, parts = [] }: SavedFile): Array<[string, number, number]> {
+  return key === undefined ? parts : [[key, 0, objects.sizeOf(key) ?? 0]]
+}
+
+async function* contentOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
+  for (const [key, start, size] of partsOf(objects, file))
+    if (size > 0)
+      yield* createReadStream(await objects.fetch(key), { start, end: start + size - 1, highWaterMark: 1 << 20 })
 }

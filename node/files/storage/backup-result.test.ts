@@ -1,8 +1,9 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'ava'
+import { readDeleted } from '../transfer/result-notes.ts'
 import { unpackBackup } from './backup-result.ts'
 import { DiskStore } from './disk-store.ts'
 
@@ -36,7 +37,7 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   await put('index/12/1', JSON.stringify({ lead: false, files: {} }))
   t.like(await unpack(6), { missing: true })
   t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 12 })
-  t.deepEqual([readdirSync(out), readdirSync(join(out, 'anna'))], [['anna'], ['a', 'work']])
+  t.deepEqual([readdirSync(out), readdirSync(join(out, 'anna'))], [['anna'], ['a', 'swarm-left-out.txt', 'work']])
   t.is(readFileSync(join(out, 'anna/work/a/model'), 'utf8'), 'other')
   t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
 
@@ -44,4 +45,26 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   await put('index/11/0', JSON.stringify({ files: { 'work/ray_results': other }, experiments }))
   t.like(await unpack(6), { missing: false, sizeBytes: 5 })
   t.is(readFileSync(join((await unpack())!.folder, 'ray_results2/run/state'), 'utf8'), 'state')
+
+  const worker = {
+    lead: false,
+    files: {
+      'work/model': { ...other, twin: 'work/model' },
+      'work/same': { ...other, twin: 'work/model' },
+      'work/a/latest': { link: '/home/me/project/src/model' },
+      'work/a/latest/through': other
+    },
+    folders: { 'work/empty': [1, 0o755, true] },
+    deleted: ['work/in\\put\n', 'repository/old']
+  }
+  const others = [{ peer: 'w', ...(await put('files/4', JSON.stringify(worker))) }]
+  await put('index/13/0', JSON.stringify({ files, others }))
+  const localPaths = { project: '/home/me/project', home: '/home/me' }
+  const options = { isWorker: true, localPaths, subdir: 'src', endedAt: 42_001 }
+  const { folder, reason } = (await unpackBackup(store, { peer: 'w', name: 'ben' }, out, 100, options))!
+  t.regex(reason, /taken 42 s before the job ended, without "a\/latest\/through"/)
+  t.is(readlinkSync(join(folder, 'a/latest')), '../model')
+  t.is(statSync(join(folder, 'same')).ino, statSync(join(folder, 'model')).ino)
+  t.deepEqual(readdirSync(join(folder, 'empty')), [])
+  t.deepEqual(await readDeleted(folder), ['in\\put\n', '../old'])
 })

@@ -1,10 +1,10 @@
-/**
- * A job that ends while waiting for a new provider has no result, so the requester's backup of its files is returned
- * instead.
- */
+/** A provider that was lost returns no files, so the requester's backup of them is its result. */
+import { posix } from 'node:path'
+import { roughly } from '../../core/text/duration.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
-import type { UnpackedOutput } from '../transfer/job-files.ts'
-import { fillNewFolder, outputFolderName, type Provider } from '../transfer/output-folder.ts'
+import type { JobRecord, UnpackedOutput } from '../transfer/job-files.ts'
+import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../transfer/output-folder.ts'
+import { addToNote, LEFT_OUT_NOTE, noteDeleted, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
 import {
   type BackupObjects,
   byResultPath,
@@ -13,56 +13,100 @@ import {
   MemberList,
   objectsOf,
   readObject,
+  resultPathOf,
   type SavedFile,
   totalBytes,
   writeSavedFiles
 } from './backup-list.ts'
 import type { DiskStore } from './disk-store.ts'
 
-const ENDED_REASON = 'the job ended before it could restart'
+export interface BackupOptions extends Pick<JobRecord, 'logName' | 'localPaths' | 'subdir'> {
+  /** Set if the provider is not the job's lead. */
+  isWorker?: boolean
+  /** All providers of the job. */
+  members?: readonly Provider[]
+  endedAt?: number
+}
 
-/**
- * Restores the backed-up files of a job's lead into a new folder in `parent`. Returns undefined if the backup
- * has no files.
- */
+/** Restores the backed-up files of a provider into a new folder in `parent`. Returns undefined if it has none. */
 export async function unpackBackup(
   store: DiskStore,
   { peer, name }: Provider,
   parent: string,
-  maxBytes: number
+  maxBytes: number,
+  options: BackupOptions = {}
 ): Promise<UnpackedOutput | undefined> {
   const row = { peer, name, folder: '', sha256: '', sizeBytes: 0 }
+  const { members = [row], endedAt = Date.now(), subdir = '' } = options
   try {
     const objects = objectsOf(store)
-    const files = selectFiles(objects, (await latestLeadList(store))?.files ?? {}, maxBytes)
-    if (files.size === 0) return undefined
+    const latest = await latestList(store, options.isWorker === true ? peer : undefined)
+    if (latest === undefined) return undefined
+    const { list, at } = latest
+    const files = asInResult(selectFiles(objects, list.files, maxBytes), options)
+    const deleted = list.deleted.map((path) => fromWorkingDir(path, subdir))
+    const backup = `its last backup, taken ${roughly(Math.max(0, endedAt - at))} before the job ended`
+    if (files.size === 0 && deleted.length === 0)
+      return { ...row, missing: true, reason: `there are no files in ${backup}` }
     const sizeBytes = totalBytes(objects, files.values())
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
-    const fill = async (partial: string): Promise<void> => await writeSavedFiles(objects, files, partial)
-    const { folder } = await fillNewFolder(parent, outputFolderName(row, [row]), 1, fill)
-    return { ...row, folder, sizeBytes, missing: false, reason: `${ENDED_REASON}, so these files are its last backup` }
-  } catch (error) {
-    return {
-      ...row,
-      missing: true,
-      reason: `${ENDED_REASON}, and its backup cannot be restored: ${(error as Error).message}`
+    const emptyFolders = Object.entries(list.folders).flatMap(([path, [, , isEmpty]]) =>
+      isEmpty ? resultPathOf(path) : []
+    )
+    const fill = async (partial: string): Promise<string> => {
+      const leftOut = await writeSavedFiles(objects, files, partial, emptyFolders)
+      const summary = await summarizeMissing(partial, leftOut)
+      await addToNote(partial, LEFT_OUT_NOTE, leftOut)
+      await noteDeleted(partial, deleted)
+      return summary && `, without ${summary}`
     }
+    const place = [parent, outputFolderName(row, members), logNumberOf(options.logName)] as const
+    const { folder, filled } = await fillNewFolder(...place, fill)
+    const reason = `these files are ${backup}${filled}`
+    return { ...row, folder, sizeBytes, missing: false, isBackup: true, reason }
+  } catch (error) {
+    return { ...row, missing: true, reason: `its backup cannot be restored: ${(error as Error).message}` }
   }
 }
 
-async function latestLeadList(store: DiskStore): Promise<MemberList | undefined> {
+/** The list of the lead, or of a worker at the same moment, and when it was written. */
+export async function latestList(
+  store: DiskStore,
+  worker?: string
+): Promise<{ list: MemberList; at: number } | undefined> {
+  const read = async (key = ''): Promise<MemberList | undefined> => await readObject(objectsOf(store), key, MemberList)
   const attemptOf = (key: string): number => Number(key.split('/')[1])
   const keys = store.below('index/').filter((key) => !key.endsWith('/'))
   for (const key of keys.toSorted((a, b) => attemptOf(b) - attemptOf(a))) {
-    const list = await readObject(objectsOf(store), key, MemberList)
-    if (list?.lead === true) return list
+    const lead = await read(key)
+    if (lead?.lead !== true) continue
+    const list = worker === undefined ? lead : await read(lead.others.findLast(({ peer }) => peer === worker)?.key)
+    return list && { list, at: store.get(key)?.at ?? 0 }
   }
   return undefined
 }
 
+function fromWorkingDir(savedPath: string, subdir: string): string {
+  const path = savedPath.slice(savedPath.indexOf('/') + 1)
+  return savedPath.startsWith('work/') ? path : posix.relative(`/${subdir}`, `/${path}`)
+}
+
+/** As the packer does, it makes links within the working directory relative, and keeps the names of notes free. */
+function asInResult(files: Map<string, SavedFile>, { localPaths, subdir = '' }: BackupOptions): Map<string, SavedFile> {
+  const roots = [localPaths?.project ?? [], '/work'].flat().map((root) => posix.join(root, subdir, '/'))
+  return new Map(
+    [...files].map(([path, file]) => {
+      const { link = '' } = file
+      const root = roots.find((each) => link.startsWith(each))
+      const relative = root && { link: posix.relative(posix.dirname(root + path), link) || '.' }
+      return [NOTES.includes(path.split('/')[0] ?? '') ? `program-${path}` : path, { ...file, ...relative }]
+    })
+  )
+}
+
 /** The files by their paths in the result. `~/ray_results` gets a free name, if all of it is there and fits. */
 function selectFiles(objects: BackupObjects, saved: MemberList['files'], maxBytes: number): Map<string, SavedFile> {
-  const files = new Map([...byResultPath(saved)].filter(([, file]) => isStored(objects, file)))
+  const files = new Map([...byResultPath(saved, (path, file) => file.link !== undefined || isWritable(path, file))].filter(([, file]) => isStored(objects, file)))
   const taken = new Set([...files.keys()].map((path) => path.split('/')[0]))
   let name: string = RAY_RESULTS
   for (let number = 2; taken.has(name); number++) name = `${RAY_RESULTS}${number}`

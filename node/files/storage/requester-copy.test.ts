@@ -102,6 +102,23 @@ test('the previous copy stays as it was if the provider leaves during the next o
   t.deepEqual(await kept(), { version: { attempt: 0, seq: 1 }, text: 'one' })
 })
 
+test('a default backup that would not leave room on the disk is not copied, and the older one stays', async (t) => {
+  const refused = Promise.withResolvers<number[]>()
+  const hasRoom = async (newBytes: number, bytes: number): Promise<boolean> => {
+    if (bytes > 3) refused.resolve([newBytes, bytes])
+    return bytes <= 3
+  }
+  const { events, copies, put, copied, kept } = await setUp(t, { defaultBackup: () => ({ afterMs: 0, hasRoom }) })
+  await put('swarm-trial/checkpoint', 'one')
+  const first = copied()
+  events.emit({ event: 'job:started', job: JOB, attempt: 1 })
+  await first
+  await put('more', 'large')
+  t.deepEqual(await refused.promise, [5, 8])
+  await copies.stop()
+  t.deepEqual(await kept(), { version: { attempt: 0, seq: 1 }, text: 'one' })
+})
+
 test('a copy that has lost its place on this disk is made again, although nothing has changed', async (t) => {
   const { stores, copy, copied, progress, kept } = await setUp(t)
   await copy('one')

@@ -6,7 +6,8 @@
 import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
-import { compareVersions, type StorageVersion } from './entry.ts'
+import { compareVersions, type StorageEntry, type StorageVersion } from './entry.ts'
+import type { DiskStore } from './disk-store.ts'
 import { restoreStorage } from './restore.ts'
 import { PROGRAM_STORAGE, type StorageSpec } from './room.ts'
 import type { StorageService } from './service.ts'
@@ -25,6 +26,7 @@ const RETENTION_MS = 7 * 86_400_000
 const OPEN_EVERY_MS = 600_000
 /** Maximum requests to a departing provider: one to copy, one to confirm, and one in case either fails. */
 const MAX_FINAL_COPY_ROUNDS = 3
+const NO_VERSION: StorageVersion = { attempt: 0, seq: 0 }
 
 export interface RequesterCopiesOptions {
   self: PeerId
@@ -36,6 +38,13 @@ export interface RequesterCopiesOptions {
   events: Pick<EventLog, 'subscribe' | 'emit'>
   /** Returns the provider of a single-provider job that may resume on another. Undefined for all other jobs. */
   onlyProvider: (job: JobId) => PeerId | undefined
+  /**
+   * Set for a job whose backup nobody has asked for. Its copies begin after that delay, and end with the program.
+   * `hasRoom` gets the bytes that a copy would add, and its size.
+   */
+  defaultBackup?: (
+    job: JobId
+  ) => { afterMs: number; hasRoom: (newBytes: number, bytes: number) => Promise<boolean> } | undefined
   /** Runs when a job has ended, after its last copy and before that copy is deleted. */
   onEnded?: (job: JobId) => Promise<void>
   /** The interval of periodic copies. @default 60000 */
@@ -93,18 +102,23 @@ export class RequesterCopies {
     const { job } = event
     if (job === undefined) return
     if (event.event === 'job:ended') this.#onEnded(job)
+    if (this.#options.defaultBackup?.(job) !== undefined) return this.#onDefaultEvent(job, event)
     const isWithdrawn = event.event === 'job:lease-ended' && event['cause'] === EndCause.withdrawn
     // A job that autoscales also has workers, but its storage is copied only from the lead.
     const peer = this.#options.onlyProvider(job)
     if (isWithdrawn && (peer ?? event.peer) === event.peer && this.#pollings.has(job)) this.#onWithdrawn(job, event)
     if (peer === undefined) return
-    // This node may have restarted while the program ran.
-    const isRunning = event.event === 'job:started' || (event.event === 'job:resumed' && event['state'] === 'running')
-    if (isRunning) this.#onRunning(job, event)
+    if (isRunning(event)) this.#onRunning(job, event)
     if (event.event === 'job:progress') this.#onProgress(job, { ...event, peer })
   }
 
-  #onRunning(job: JobId, event: LogEvent): void {
+  #onDefaultEvent(job: JobId, event: LogEvent): void {
+    if (isRunning(event)) this.#onRunning(job, event, this.#options.defaultBackup?.(job)?.afterMs)
+    // The result is about to need the link.
+    if (event.event === 'job:finishing') this.#pollings.get(job)?.abort()
+  }
+
+  #onRunning(job: JobId, event: LogEvent, afterMs?: number): void {
     const { copyEveryMs = COPY_EVERY_MS, onlyProvider, awaitChange } = this.#options
     const peer = onlyProvider(job)
     const polling = new AbortController()
@@ -122,7 +136,11 @@ export class RequesterCopies {
       if (state?.isEmpty === true) state.reportsSkipped = state.reportsToSkip
       this.#onProgress(job, { ...event, ...(peer && { peer }) })
     }
-    const timer = setInterval(() => void copyPeriodically(), copyEveryMs).unref()
+    let timer: NodeJS.Timeout
+    const begin = (): void => void (timer = setInterval(() => void copyPeriodically(), copyEveryMs).unref())
+    // A job that was running when this node started may be much older.
+    if (afterMs === undefined || event.event === 'job:resumed') begin()
+    else timer = setTimeout(begin, afterMs).unref()
     polling.signal.addEventListener('abort', () => clearInterval(timer))
     this.#pollings.get(job)?.abort()
     this.#pollings.set(job, polling)
@@ -189,12 +207,22 @@ export class RequesterCopies {
    */
   async #copyFrom(peer: PeerId, job: JobId, attempt: number, state: CopyState): Promise<'all' | 'some' | 'nothing'> {
     const { self, storages, events, room = PROGRAM_STORAGE } = this.#options
-    const source = storages.source(self, job, attempt)
+    const backup = this.#options.defaultBackup?.(job)
+    const source = storages.source(self, job, attempt, backup !== undefined)
+    const signal = backup === undefined ? this.#stopping.signal : this.#pollings.get(job)?.signal
+    if (signal === undefined || signal.aborted) return 'nothing'
     state.idleVersion = undefined
     const index = await source
-      .index(peer, AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(10_000)]), state.completeVersion)
+      .index(peer, AbortSignal.any([signal, AbortSignal.timeout(10_000)]), state.completeVersion)
       .catch(() => undefined)
-    if (index === undefined) return 'nothing'
+    if (index === undefined) {
+      if (backup === undefined) return 'nothing'
+      // The provider may never make one, so wait for a change instead of asking every second.
+      state.idleVersion = NO_VERSION
+      // A silent provider is awaited for days, during which the copy must not expire.
+      if (!this.#isFresh(state)) await storages.stores.withStore(job, async () => (state.openedMs = performance.now()))
+      return 'nothing'
+    }
     const isUnchanged =
       state.completeVersion !== undefined && compareVersions(index.version, state.completeVersion) === 0
     if (isUnchanged || index.entries.length === 0) state.idleVersion = index.version
@@ -210,6 +238,7 @@ export class RequesterCopies {
     }
     try {
       if (isUpToDate()) return markComplete()
+      if ((await backup?.hasRoom(bytesOf(index.entries, store), bytesOf(index.entries))) === false) return 'some'
       await restoreStorage({
         job,
         attempt: index.version.attempt,
@@ -220,7 +249,7 @@ export class RequesterCopies {
         holders: [peer],
         // The previous copy stays until this one is complete.
         maxBytes: storages.maxBytes + store.bytes,
-        signal: this.#stopping.signal,
+        signal,
         emit: (event, fields) => {
           if (event === 'storage:restored')
             events.emit({ event: 'storage:copied', job, attempt, room: room.kind, ...fields })
@@ -231,4 +260,15 @@ export class RequesterCopies {
       await storages.stores.release(job)
     }
   }
+}
+
+/** This node may have restarted while the program ran. */
+function isRunning(event: LogEvent): boolean {
+  return event.event === 'job:started' || (event.event === 'job:resumed' && event['state'] === 'running')
+}
+
+/** The size of the objects, except those that are `here`. */
+function bytesOf(entries: readonly StorageEntry[], here?: DiskStore): number {
+  const sizes = new Map(entries.map(({ sha256, sizeBytes }) => [sha256, here?.has(sha256) === true ? 0 : sizeBytes]))
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0)
 }

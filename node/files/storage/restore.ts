@@ -130,6 +130,8 @@ async function fetchObjects(options: RestoreOptions, entries: readonly StorageEn
     if (sha256 === '' || options.store.has(sha256)) continue
     const received = await fetchObject(options, entry)
     if (received !== undefined) receivedObjects.push(received)
+    // A copy is worthless without it.
+    else if (options.isCopy === true) break
   }
   return receivedObjects
 }

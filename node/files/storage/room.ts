@@ -33,3 +33,9 @@ export const BACKUP_STORAGE: StorageSpec = {
   replicaPath: '/saved-replica',
   sparesDisk: true
 }
+
+/**
+ * A job that cannot restart gets its first backup after this time, and later ones no more often. Tests shorten it for
+ * the requester's node, which tells the providers.
+ */
+export const DEFAULT_BACKUP_EVERY_MS = Number(process.env['TEST_BACKUP_EVERY_MS']) || 60_000

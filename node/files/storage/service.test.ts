@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { streamPair } from '@libp2p/utils'
 import test, { type ExecutionContext } from 'ava'
@@ -64,6 +65,15 @@ test('the requester gets the list of checkpoints unless it has this version, and
   t.deepEqual(service.copied(JOB), { changes: 2, silentMs: 30 })
   service.forgetCopied(JOB)
   t.is(service.copied(JOB), undefined)
+})
+
+test('a copy that yields gets a whole object in slices', async (t) => {
+  const { service, store, served } = await open(t)
+  const content = 'abc'.repeat(256 * 1024)
+  const { sha256, sizeBytes } = await store.receive(Readable.from([Buffer.from(content)]), 1e7)
+  await store.apply({ op: 'put', entry: { key: 'large', sha256, sizeBytes, at: 1 } })
+  t.true((await text(await service.source('me', JOB, 1, true).object('holder', sha256, signal))) === content)
+  t.true(served.length > 1)
 })
 
 test('a long poll ends at a change or after a while, and the requester counts as present meanwhile', async (t) => {

@@ -16,7 +16,13 @@ import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
-import { sendTransferRequest, requestTransferJson, type Dialler, readTransferBody } from '../transfer/ask.ts'
+import {
+  sendTransferRequest,
+  requestTransferJson,
+  type Dialler,
+  readTransferBody,
+  type TransferResponse
+} from '../transfer/ask.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import type { StorageAccess } from '../transfer/server.ts'
 import { type ChangeRequest, sendBytes, sendJson, sendLine, type StorageRequest } from '../transfer/wire.ts'
@@ -40,6 +46,14 @@ const CHECK_VERSION_EVERY_MS = 200
 const MAX_TICKET_BYTES = 1024
 const MAX_INDEX_BYTES = 8 * 1024 * 1024
 const MIB = 1024 * 1024
+/** A copy that yields comes in slices that take about this long. Pausing one stream would leave its buffers full. */
+const SLICE_MS = 500
+const MIN_SLICE_BYTES = 256 * 1024
+const MAX_SLICE_BYTES = 64 * MIB
+/** While the job needs the link, such a copy has it for a tenth of the time. */
+const REST_FACTOR = 9
+/** After 30 s, the saver would take the requester for absent. */
+const MAX_REST_MS = 20_000
 
 export interface StorageServiceOptions {
   self: PeerId
@@ -83,8 +97,11 @@ export class StorageService implements StorageAccess {
     sweep()
   }
 
-  /** The source from which a member fetches the storage of earlier attempts from other nodes. */
-  source(requester: PeerId, job: JobId, attempt: number): StorageSource {
+  /**
+   * The source from which a member fetches the storage of earlier attempts from other nodes.
+   * @param yields whether its downloads give way to the job's own traffic
+   */
+  source(requester: PeerId, job: JobId, attempt: number, yields = false): StorageSource {
     const { self, network, room } = this.#options
     const fetchTicket = async (signal: AbortSignal): Promise<string> =>
       requester === self
@@ -109,9 +126,10 @@ export class StorageService implements StorageAccess {
         throw new TransferError(TransferErrorCode.failed, 'the answer is not an index of a storage')
       },
       async object(holder, sha256, signal) {
-        return Readable.from(
-          readTransferBody(await sendTransferRequest(network, holder, await requestOf(sha256, signal), signal), signal)
-        )
+        const request = await requestOf(sha256, signal)
+        const send = async (slice?: StorageRequest['slice']): Promise<TransferResponse> =>
+          await sendTransferRequest(network, holder, { ...request, slice }, signal)
+        return Readable.from(yields ? readSlices(send, signal) : readTransferBody(await send(), signal))
       }
     }
   }
@@ -135,7 +153,13 @@ export class StorageService implements StorageAccess {
   }
 
   /** Sends a storage to another node, if its ticket was signed by the job's requester. */
-  async serve(stream: Stream, request: StorageRequest, from: PeerId, signal: AbortSignal): Promise<void> {
+  async serve(
+    stream: Stream,
+    request: StorageRequest,
+    from: PeerId,
+    signal: AbortSignal,
+    isBusy = false
+  ): Promise<void> {
     const { job, attempt } = request
     const metadata = await this.stores.note(job)
     const ticket = new Uint8Array(Buffer.from(request.ticket, 'base64url'))
@@ -144,7 +168,7 @@ export class StorageService implements StorageAccess {
       !this.#options.verify(metadata.requester, this.#ticketPayload(from, job, attempt), ticket)
     )
       throw new TransferError(TransferErrorCode.refused, `no storage of ${job} is here for this peer`)
-    const serving = serveStorage(stream, request, this.stores, signal, (bytes) => {
+    const serving = serveStorage(stream, request, this.stores, signal, isBusy, (bytes) => {
       this.sentBytes += bytes
     })
     await (from === metadata.requester ? this.#trackRequesterCopy(request, serving) : serving)
@@ -200,12 +224,30 @@ export class StorageService implements StorageAccess {
   }
 }
 
+/** Reads an object slice by slice, and rests between them while the job needs the link. */
+async function* readSlices(
+  send: (slice: StorageRequest['slice']) => Promise<TransferResponse>,
+  signal: AbortSignal
+): AsyncGenerator<Uint8Array> {
+  for (let offset = 0, bytes = MIN_SLICE_BYTES; ; ) {
+    const beganMs = performance.now()
+    const response = await send({ offset, bytes })
+    yield* readTransferBody(response, signal)
+    const tookMs = performance.now() - beganMs
+    if ('busy' in response.headers) await delay(Math.min(REST_FACTOR * tookMs, MAX_REST_MS), undefined, { signal })
+    if (response.sizeBytes < bytes) return
+    offset += response.sizeBytes
+    bytes = Math.min(Math.max(tookMs < SLICE_MS ? bytes * 2 : bytes / 2, MIN_SLICE_BYTES), MAX_SLICE_BYTES)
+  }
+}
+
 /** Responds with a storage's index, or with one object. The caller must check the ticket. */
 async function serveStorage(
   stream: Stream,
-  { job, sha256, have }: StorageRequest,
+  { job, sha256, have, slice }: StorageRequest,
   stores: StoreRegistry,
   signal: AbortSignal,
+  isBusy: boolean,
   onSent: (bytes: number) => void
 ): Promise<void> {
   const found = await stores.withStore(job, async (store) => {
@@ -217,8 +259,11 @@ async function serveStorage(
     }
     const entry = store.entries().find((each) => each.sha256 === sha256)
     if (entry === undefined || !store.has(sha256)) return undefined
-    await sendLine(stream, { ok: true, sizeBytes: entry.sizeBytes })
-    for await (const chunk of createReadStream(store.path(sha256), { highWaterMark: 64 * 1024 })) {
+    const { offset: start = 0, bytes = Infinity } = slice ?? {}
+    const sizeBytes = Math.max(0, Math.min(bytes, entry.sizeBytes - start))
+    await sendLine(stream, { ok: true, sizeBytes, ...(isBusy && { headers: { busy: '' } }) })
+    const range = { start, end: start + sizeBytes - 1, highWaterMark: 64 * 1024 }
+    for await (const chunk of sizeBytes === 0 ? [] : createReadStream(store.path(sha256), range)) {
       await sendBytes(stream, chunk as Buffer, signal)
       onSent((chunk as Buffer).length)
     }

@@ -41,6 +41,7 @@ const ACCESS_CHECKS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Acce
   paths: 'mayFollow',
   usage: 'mayFollow',
   change: 'mayFollow',
+  remainder: 'mayFollow',
   dashboard: 'mayAttach',
   port: 'mayAttach',
   shell: 'mayAttach',

@@ -14,7 +14,15 @@ const IDLE_TIMEOUT_MS = 20_000
  * a program, reads a whole archive, or deletes files. They get as long as a phase of a job. A node that is gone is
  * noticed much earlier, when its connection closes.
  */
-const SLOW_KINDS: ReadonlyArray<TransferRequest['kind']> = ['dashboard', 'shell', 'ssh', 'upload', 'patch', 'forget']
+const SLOW_KINDS: ReadonlyArray<TransferRequest['kind']> = [
+  'dashboard',
+  'shell',
+  'ssh',
+  'upload',
+  'patch',
+  'forget',
+  'remainder'
+]
 /** The initial and maximum delay when polling for something that is not ready. */
 const INITIAL_POLL_MS = 50
 const MAX_POLL_MS = 1_000

@@ -189,11 +189,12 @@ export class Collector {
       record.comparison &&
       (await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error)))
     const current = files.get(job) ?? record
-    // A lead that is back after a crash sends a Result without its files. Its restored backup must stay.
+    // A restored backup stays until the provider's own files are here. It may be back without them.
     const backups = current.unpacked.filter(
-      ({ peer, name, sha256 }) => sha256 === '' && unpacked.every((row) => row.peer !== peer || row.name !== name)
+      (backup) => backup.sha256 === '' && !unpacked.some((row) => isSameOutput(row, backup) && !row.missing)
     )
-    await files.save({ ...current, unpacked: [...backups, ...unpacked], unshared: unshared ?? undefined })
+    const rows = [...backups, ...unpacked.filter((row) => !backups.some((backup) => isSameOutput(row, backup)))]
+    await files.save({ ...current, unpacked: rows, unshared: unshared ?? undefined })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     // Retry the log once more: the connection may have recovered while the outputs were fetched, and this is the last
@@ -294,6 +295,10 @@ export class Collector {
   stop(): void {
     this.#stopping.abort()
   }
+}
+
+function isSameOutput(a: Provider, b: Provider): boolean {
+  return a.peer === b.peer && a.name === b.name
 }
 
 /**

@@ -69,6 +69,8 @@ export interface UnpackedOutput {
   reason: string
   /** Set if the result stays with its provider, even if `folder` has a copy of it. */
   kept?: KeptResult
+  /** Set if the files are those of the provider's last backup. */
+  isBackup?: true
   /** Describes the files of the working directory that did not fit in the result. Absent if there are none. */
   leftBehind?: string
   writtenOutside?: WrittenOutside | undefined
@@ -171,6 +173,8 @@ export interface JobRecord {
   inPlace?: true
   /** Where the upload and the home directory lie on the user's machine. */
   localPaths?: { project: string; home: string }
+  /** The directory below the upload in which the program starts. */
+  subdir?: string
   /** Where rows of an earlier attempt may repeat: Ray Data's directories, which end in `/`, and files. */
   appendedTo?: string[]
   torn?: TornFile[]

@@ -45,7 +45,7 @@ export interface LocalLease {
   /** The network paths from this member to the others. */
   readonly paths: PairFeed
   /** Its GPU, CPU and memory usage. */
-  readonly usage: { readonly feed: UsageFeed; idleMs?: () => number }
+  readonly usage: { readonly feed: UsageFeed; idleMs?: () => number; isTransferring?: () => boolean }
   /** Its datasets. Absent on a node that cannot fetch any. */
   readonly data?: { progress(): SetProgress[] }
   readonly environment: {

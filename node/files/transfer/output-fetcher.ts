@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Effect } from '../../../protocol/effects.ts'
-import type { Blob, JobId, Output } from '../../../protocol/messages/messages.ts'
+import type { Blob, JobId, Output, PeerId } from '../../../protocol/messages/messages.ts'
 import { ArchiveError, ArchiveErrorCode } from '../archive/errors.ts'
 import { formatMib } from '../archive/limits.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -12,7 +12,14 @@ import type { BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'
 import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
 import { type JobFiles, type JobRecord, type UnpackedOutput, isSingleOutput } from './job-files.ts'
-import { logNumberOf, outputFolderName, unpackToNewFolder } from './output-folder.ts'
+import type { RemainderRequest } from './wire.ts'
+import {
+  logNumberOf,
+  MAX_SPARSE_RATIO,
+  outputFolderName,
+  type UnpackedFolder,
+  unpackToNewFolder
+} from './output-folder.ts'
 
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
 
@@ -31,6 +38,17 @@ const PROGRESS_MS = 2000
 export const resultOwner = (job: JobId): string => `${job}/result`
 export const isResultOwner = (owner: string): boolean => owner.endsWith('/result')
 
+/** See `storage/remainder.ts`. */
+export interface RebuildOptions extends Omit<RemainderRequest, 'kind'> {
+  holder: PeerId
+  /** The size of the archive, and the limit for its stream. */
+  sizeBytes: number
+  maxStreamBytes: number
+  /** Resolves with the path of the remainder. */
+  download: (remainder: Blob) => Promise<string>
+  signal: AbortSignal
+}
+
 export interface OutputFetcherOptions {
   client: TransferClient
   blobs: BlobStore
@@ -44,6 +62,10 @@ export interface OutputFetcherOptions {
   hasSucceeded?: (job: JobId) => boolean
   /** Completes the result of a job that has restarted or lost workers. */
   reconciler?: { hasLostWorkers(job: JobId): boolean; reconcile(job: JobId, signal: AbortSignal): Promise<void> }
+  /** Downloads only what this node's backup lacks of a result. */
+  remainders?: { rebuild<T>(options: RebuildOptions, use: (archive: string) => Promise<T>): Promise<T | undefined> }
+  /** The member that has the job's backup, and its lead. */
+  rolesOf?: (job: JobId) => { holder: PeerId | undefined; lead: PeerId | undefined }
   emit: EmitTo
 }
 
@@ -63,9 +85,9 @@ export class OutputFetcher {
   }
 
   async fetch(effect: FetchResult, output: Output, record: JobRecord, signal: AbortSignal): Promise<FetchedOutput> {
-    const { client, blobs, clock } = this.#options
+    const { blobs } = this.#options
     const maxBytes = this.#options.maxBytes()
-    const { job, attempt, holders, outputs } = effect
+    const { job, holders, outputs } = effect
     const { peer, name, blob } = output
     const existingRow = record.unpacked.find(
       (each) => each.peer === peer && each.name === name && each.sha256 === blob.sha256 && !each.missing
@@ -90,21 +112,14 @@ export class OutputFetcher {
     try {
       if (blob.sizeBytes > maxBytes * (1 + ARCHIVE_OVERHEAD))
         throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result allows ${formatMib(maxBytes)} here`)
-      await blobs.obtain(blob, resultOwner(job), clock.wallMs(), async (partialFile) => {
-        await checkDiskSpace(partialFile, blob)
-        const onBytes = this.#progressReporter(effect, output)
-        const sources = [...new Set([...holders, peer])]
-        await client.fetchBlob({ kind: 'blob', job, attempt, blob }, sources, partialFile, signal, onBytes)
-      })
       const folder = outputFolderName(output, outputs)
-      const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
-      const { listing, ...unpackResult } = await unpackToNewFolder(
-        blobs.path(blob.sha256),
-        record.output,
-        folder,
-        firstNumber,
-        maxBytes + NOTES_BYTES
-      )
+      const unpack = async (archive: string): Promise<UnpackedFolder> => {
+        const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
+        return await unpackToNewFolder(archive, record.output, folder, firstNumber, maxBytes + NOTES_BYTES)
+      }
+      const { listing, ...unpackResult } =
+        (await this.#completeBackup(effect, output, unpack, signal)) ??
+        (await unpack(await this.#download(effect, output, [...new Set([...holders, peer])], signal)))
       const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
       await this.#options.files.saveListing(job, blob.sha256, listing)
       await this.#saveUnpacked(record, row)
@@ -117,6 +132,46 @@ export class OutputFetcher {
       const reason = (error as Error).message + limit
       return { row: { ...baseRow, missing: true, reason }, isRetryable: isTransient(error) }
     }
+  }
+
+  /** Resolves with the path of the blob. */
+  async #download(effect: FetchResult, output: Output, sources: PeerId[], signal: AbortSignal): Promise<string> {
+    const { client, blobs, clock } = this.#options
+    const { job, attempt } = effect
+    const { blob } = output
+    await blobs.obtain(blob, resultOwner(job), clock.wallMs(), async (partialFile) => {
+      await checkDiskSpace(partialFile, blob)
+      const onBytes = this.#progressReporter(effect, output)
+      await client.fetchBlob({ kind: 'blob', job, attempt, blob }, sources, partialFile, signal, onBytes)
+    })
+    return blobs.path(blob.sha256)
+  }
+
+  /** Resolves with undefined if the whole archive must be downloaded. */
+  async #completeBackup(
+    effect: FetchResult,
+    output: Output,
+    unpack: (archive: string) => Promise<UnpackedFolder>,
+    signal: AbortSignal
+  ): Promise<UnpackedFolder | undefined> {
+    const { remainders, rolesOf, blobs, maxBytes, emit } = this.#options
+    const { job, attempt } = effect
+    const { holder, lead } = rolesOf?.(job) ?? {}
+    if (holder === undefined || blobs.sizeOf(output.blob.sha256, resultOwner(job)) !== undefined) return undefined
+    await using downloads = new AsyncDisposableStack()
+    const download = async (blob: Blob): Promise<string> => {
+      downloads.defer(async () => await blobs.release(blob.sha256, resultOwner(job)))
+      const file = await this.#download(effect, { ...output, blob }, [holder], signal)
+      emit({ event: 'result:remainder', job, attempt, name: output.name, sizeBytes: blob.sizeBytes })
+      return file
+    }
+    const worker = output.peer === lead ? undefined : output.peer
+    const maxStreamBytes = MAX_SPARSE_RATIO * (maxBytes() + NOTES_BYTES)
+    const options = { job, attempt, ...output.blob, holder, worker, maxStreamBytes, download, signal }
+    return await remainders?.rebuild(options, unpack).catch(({ message }: Error) => {
+      emit({ event: 'transfer:failed', job, attempt, reason: message })
+      return undefined
+    })
   }
 
   /** Leaves the result with its provider if a later job needs it. Returns no `kept` if it must be downloaded. */

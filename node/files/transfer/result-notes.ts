@@ -2,7 +2,7 @@
 import { constants, open } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { joinLeftBehind } from '../../core/text/left-behind.ts'
-import { nameOf } from '../archive/byte-names.ts'
+import { bytesOf, nameOf } from '../archive/byte-names.ts'
 
 /**
  * These two list a result's missing files. The packer (`pack.py`) writes them, or the provider if packing failed. This
@@ -52,6 +52,14 @@ export async function readDeleted(folder: string): Promise<string[]> {
   // What follows the last line feed is empty, or a part of a path.
   const lines = (await readNote(folder, DELETED_NOTE, MAX_DELETED_BYTES)).split('\n').slice(0, -1)
   return lines.filter((line) => line !== '').map(unescapeName)
+}
+
+/** Writes what `readDeleted` reads. */
+export async function noteDeleted(folder: string, paths: readonly string[]): Promise<void> {
+  const escape = (char: string): string =>
+    [...bytesOf(char)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('')
+  const lines = paths.map((path) => path.replaceAll(/[\\\p{Cc}\p{Cs}]/gu, escape))
+  await addToNote(folder, DELETED_NOTE, lines)
 }
 
 /** The inverse of `shown` in `result_notes.py`. */

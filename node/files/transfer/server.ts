@@ -25,6 +25,7 @@ import {
   type DoubleLeaseRequest,
   type StepSpan,
   type ChangeRequest,
+  type RemainderRequest,
   type StorageRequest,
   StreamReader,
   type TransferRequest
@@ -50,7 +51,7 @@ export interface StorageAccess {
   /** Issues a ticket with which this node, as the job's requester, authorizes a member to fetch the storage. */
   ticket(peer: PeerId, job: JobId, attempt: number): string
   /** Sends a storage to a node with such a ticket. */
-  serve(stream: Stream, request: StorageRequest, from: PeerId, signal: AbortSignal): Promise<void>
+  serve(stream: Stream, request: StorageRequest, from: PeerId, signal: AbortSignal, isBusy?: boolean): Promise<void>
 }
 
 /** Dependencies and request handlers of `TransferServer`. */
@@ -79,6 +80,8 @@ export interface ServerOptions {
   saved: Pick<StorageAccess, 'serve'> & {
     serveChange(stream: Stream, request: ChangeRequest, signal: AbortSignal): Promise<void>
   }
+  /** Absent only in tests. */
+  remainders?: { offer(request: RemainderRequest, signal: AbortSignal): Promise<unknown> }
   uploader: Pick<Uploader, 'serve'>
   directUploads: Pick<DirectUploads, 'serve'>
   /** How long each phase of an attempt took on this node. */
@@ -181,8 +184,12 @@ export class TransferServer {
         return await sendJson(stream, this.#options.storages.ticket(from, job, attempt))
       case 'storage':
         return await this.#options.storages.serve(stream, request, from, this.#stopping.signal)
-      case 'saved':
-        return await this.#options.saved.serve(stream, request, from, this.#stopping.signal)
+      case 'saved': {
+        const isBusy = local.lease(job, attempt)?.usage.isTransferring?.()
+        return await this.#options.saved.serve(stream, request, from, this.#stopping.signal, isBusy)
+      }
+      case 'remainder':
+        return await sendJson(stream, (await this.#options.remainders?.offer(request, this.#stopping.signal)) ?? null)
       case 'change':
         return await this.#options.saved.serveChange(stream, request, this.#stopping.signal)
       case 'upload':

@@ -72,8 +72,12 @@ const REQUEST = z.discriminatedUnion('kind', [
     sha256: z.union([z.literal(''), DIGEST]),
     ticket: z.string().regex(/^[\w-]{1,512}$/),
     /** The index version that the client has. If it is still the latest, the response omits the entries. */
-    have: STORAGE_VERSION.optional()
+    have: STORAGE_VERSION.optional(),
+    /** Asks for a slice of the object. The response has the header `busy` if the job needs the link. */
+    slice: z.object({ offset: COUNT, bytes: z.int().min(1) }).optional()
   }),
+  /** The packed result with this digest without what is in `saved`, see `storage/remainder.ts`. `worker` wrote it. */
+  z.object({ kind: z.literal('remainder'), ...JOB_FIELDS, sha256: DIGEST, worker: SHORT_TEXT.optional() }),
   /** A long poll, which is answered when `saved` has another version than `seen`, or after a while. */
   z.object({ kind: z.literal('change'), ...JOB_FIELDS, seen: STORAGE_VERSION }),
   /** A TCP connection to a port inside the lease's network. */
@@ -107,6 +111,7 @@ const REQUEST = z.discriminatedUnion('kind', [
 ])
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
+export type RemainderRequest = Extract<TransferRequest, { kind: 'remainder' }>
 export type ChangeRequest = Extract<TransferRequest, { kind: 'change' }>
 export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
 export type UploadRequest = Extract<TransferRequest, { kind: 'upload' | 'patch' }>

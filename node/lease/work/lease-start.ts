@@ -225,8 +225,8 @@ export class LeaseStart {
       parts.jobApi.mesh.add(parts.rayDemand.meshRoute)
     }
     parts.scaling.open()
-    parts.saving.open()
-    await parts.jobApi.open(token, members)
+    parts.saving.open((await parts.program.fields()).backup)
+    await parts.jobApi.open(token, members, parts.saving.isDefault)
     void parts.bandwidth.run()
     const others = members.filter(({ peer }) => peer !== lease.self && !lease.info()?.absent?.includes(peer))
     parts.data?.addMembers(others, () => parts.jobApi.headers)

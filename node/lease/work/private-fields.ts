@@ -24,6 +24,10 @@ export interface Setup {
   inputs: string[]
 }
 
+/** The backup of a job that cannot restart, which its requester keeps. */
+const DefaultBackup = z.object({ everyMs: z.int().min(100).max(3_600_000), maxBytes: z.number().min(1) })
+export type DefaultBackup = z.infer<typeof DefaultBackup>
+
 export interface PrivateFields {
   setup: Setup
   /** The datasets whose files belong in a directory of the upload. */
@@ -58,6 +62,8 @@ export interface PrivateFields {
   zoneRule: string | undefined
   /** See `withLibraryVariables`. */
   libraryVariables: Variables
+  /** Undefined if the requester wants none. */
+  backup: DefaultBackup | undefined
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -78,6 +84,7 @@ export const Reserved = {
   zoneRule: 'SWARM_ZONE_RULE',
   displacedFrom: 'SWARM_DISPLACED_FROM',
   libraryVariables: 'SWARM_LIBRARY_VARIABLES',
+  backup: 'SWARM_BACKUP',
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
@@ -92,6 +99,7 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.zoneRule,
   Reserved.displacedFrom,
   Reserved.libraryVariables,
+  Reserved.backup,
   Reserved.localMounts
 ]
 
@@ -141,6 +149,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
       [Reserved.libraryVariables]: String(new URLSearchParams(libraryVariables))
     }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
+    ...(fields.backup && { [Reserved.backup]: JSON.stringify(fields.backup) }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
@@ -177,6 +186,9 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     libraryVariables: Object.fromEntries(new URLSearchParams(env[Reserved.libraryVariables])),
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
+    },
+    get backup() {
+      return DefaultBackup.safeParse(tryParseJson(env[Reserved.backup] ?? '')).data
     },
     get aliases() {
       return EnvironmentAliases.safeParse(tryParseJson(env[Reserved.aliases] ?? '')).data
@@ -224,6 +236,11 @@ export function withRootedPaths(env: Variables, root: string): Variables {
       [name, pathVariables.includes(name) ? value.replaceAll(WORK_PATHS, (path) => root + path) : value] as const
   )
   return Object.fromEntries(entries)
+}
+
+/** The requester decides on a backup once it knows the job's providers. */
+export function withBackupField(env: Variables, backup: DefaultBackup | undefined): Variables {
+  return { ...withoutVariables(env, [Reserved.backup]), ...encodeFields({ backup }) }
 }
 
 export function withoutVariables(env: Variables, names: readonly string[]): Variables {

@@ -18,6 +18,8 @@ class Member(NamedTuple):
     is_per_node: bool = False
     # Whether training goes on without lost members.
     is_resilient: bool = False
+    # The time between two backups that nobody has asked for. They never pause the program. 0 with `--min-nodes`.
+    every_s: float = 0
 
     @property
     def saves_separately(self) -> bool:

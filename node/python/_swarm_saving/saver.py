@@ -31,6 +31,8 @@ from swarm import storage
 LOOK_EVERY_S, RETRY_S = 0.5, 0.1
 # Scanning and uploading take at most these shares of a core, but a scan happens at least so often.
 _SCAN_SHARE, _UPLOAD_SHARE, _LONGEST_REST_S = 0.02, 0.2, 15
+# The share of the time that a default backup takes at most. Workers send theirs over the links that the job uses.
+_DEFAULT_SHARE = 0.1
 _LOGS_EVERY_S = 30
 _WARN_AFTER_S = 90
 _MISSES_BEFORE_PAUSE = 2
@@ -74,7 +76,7 @@ class Saver:
         self._saved_size = 0 if member.attempt > 1 else member.size
         self._saved_at = self._up_to_date_at = time.monotonic()
         self._has_folder = member.attempt > 1
-        self._upload_cpu_s = self.due_at = 0.0
+        self._upload_cpu_s = self.due_at = self._rests_until = 0.0
         # Why the backup is behind, or ''.
         self.obstacle = ""
         self.is_stopping = False
@@ -97,7 +99,7 @@ class Saver:
                 busy_s = (time.thread_time() - began_s) / _SCAN_SHARE + self._upload_cpu_s / _UPLOAD_SHARE
                 # A fixed interval could meet a program at the same point of its loop each time.
                 rest_s = max(busy_s, RETRY_S if self.obstacle else LOOK_EVERY_S) * random.uniform(0.7, 1)
-                self.due_at = now + min(rest_s, _LONGEST_REST_S)
+                self.due_at = max(now + min(rest_s, _LONGEST_REST_S), self._rests_until)
         except Abandoned as error:
             self.obstacle = GONE if isinstance(error, Gone) else LATE
             self.moments.end_wait()
@@ -121,7 +123,7 @@ class Saver:
             storage.makedirs("index")
             self._has_folder = True
         is_settled = self.backup.settle()
-        if not is_settled:
+        if not is_settled or now < self._rests_until:
             self._up_to_date_at = now
         member = self._member
         is_running = (member.is_lead or member.is_per_node) and self.moments.phase in (
@@ -147,7 +149,7 @@ class Saver:
             self._shards.forget()
         may_pause = self._misses >= _MISSES_BEFORE_PAUSE and (is_urgent or all(state["may_pause"] for state in states))
         # A signal for a stopped process may reach any of its threads.
-        pauses = may_pause and self._own_misses > 0 and self.moments.phase == Phase.RUNNING
+        pauses = may_pause and not self._member.every_s and self._own_misses > 0 and self.moments.phase == Phase.RUNNING
         with Snapshot(self._places, self._failures) as snapshot:
             with self._pauses.pause() if pauses else contextlib.nullcontext():
                 capture = self._capture(now, snapshot, is_urgent, pauses, size != self._saved_size)
@@ -166,6 +168,8 @@ class Saver:
                 return min(obstacles)
             self.moments.end_wait()
             self._commit(self._uploader.submit(self._store, snapshot, capture).result())
+        if self._member.every_s:
+            self._rests_until = now + max(self._member.every_s, (time.monotonic() - now) / _DEFAULT_SHARE)
         self.moments.accept(capture.verdict)
         self._saved, self._saved_size, self._saved_at = capture.scan._replace(marks=snapshot.marks), size, now
         self._misses = self._own_misses = 0

@@ -16,7 +16,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { type LocalResult, localResult } from './result.ts'
+import { isWholeBackup, type LocalResult, localResult } from './result.ts'
 import {
   printApart,
   printChanges,
@@ -76,9 +76,13 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
     printApart((request.terminal ?? output).err, apart, record)
     return { result, complete: isWhole, files: [], deleted: [], apart }
   }
+  // A script that repeats `swarm run --yes` resumes from a backup, as it would from the files of a crashed local run.
+  const isResumed = record.pending?.isYes === true && isWholeBackup(result)
+  const isAnswered = (question: Question): boolean =>
+    request.isAnswered(question) || (question === 'incomplete' && isResumed)
   let answer: Answer | undefined
   const confirm = async (asked: readonly Decision[]): Promise<Answer> =>
-    (answer = await answerFor(request, asked)) ?? false
+    (answer = await answerFor({ ...request, isAnswered }, asked)) ?? false
   const files = (await decisionsOf(request, found, confirm)).filter((file) => !isStaging(file, record))
   if (!isDryRun) printApplied(request, files)
   else if (!output.json) printChanges(output.out, files, record)

@@ -49,6 +49,14 @@ export async function localResult(client: ApiClient, record: JobRecord, view: Jo
   return { result, folders, doubts, providers: [...providers] }
 }
 
+/** Whether the result is a backup of one moment, which equals what `kill -9` would have left of a local run. */
+export function isWholeBackup({ providers }: JobResult): boolean {
+  const others = providers.filter(({ isBackup }) => isBackup !== true)
+  const isEmpty = ({ missing, reason, sizeBytes }: (typeof others)[number]): boolean =>
+    !missing && reason === '' && sizeBytes === 0
+  return others.length < providers.length && others.every(isEmpty)
+}
+
 /**
  * Undefined unless all lie in the recorded result directory. A confined node, or the host of `--on`, could name any
  * directory of this machine.

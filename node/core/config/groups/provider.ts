@@ -221,11 +221,11 @@ export const provider = {
   }),
   savedMib: setting<number>({
     name: 'max-saved',
-    kind: quantities.mib(1, 64 * 1024 * 1024),
+    kind: quantities.mib(0, 64 * 1024 * 1024),
     default: 50 * 1024,
     topic: 'disk',
     description:
-      'Disk limit for the files of one job that are saved in case a provider is lost (`--min-nodes`), and for those of all finished jobs combined'
+      "Disk limit for one job's backup, and for those of all finished jobs combined; 0 turns backups off, also for `--min-nodes`"
   }),
   blobCacheMib: setting<number>({
     kind: quantities.mib(16, 64 * 1024 * 1024),

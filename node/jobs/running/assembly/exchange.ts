@@ -1,16 +1,15 @@
 /** Assembles the transfers between nodes: files, logs, results, checkpoints, and connections into running jobs. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
-import { lastStarted } from '../../../../protocol/requester/losses.ts'
-import { isSplit } from '../../../../protocol/requester/split.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
 import { Reconciler } from '../restarts/reconciler.ts'
-import { unpackBackup } from '../../../files/storage/backup-result.ts'
+import { backupHolder, JobBackups, restartableLead } from '../restarts/backups.ts'
+import { Remainders } from '../../../files/storage/remainder.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { PROGRAM_STORAGE, BACKUP_STORAGE } from '../../../files/storage/room.ts'
 import { StorageService } from '../../../files/storage/service.ts'
@@ -20,7 +19,7 @@ import { ResultHolder } from '../../../files/transfer/result-holder.ts'
 import { DirectUploads } from '../../../files/transfer/direct-upload/provider.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
-import { withoutOptionalPaths, withVolumes } from '../../../lease/work/private-fields.ts'
+import { withBackupField, withoutOptionalPaths, withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
 import { mayLearnLocalPath } from '../../fields/local-paths.ts'
 import { logWriters } from '../../member-view.ts'
@@ -41,9 +40,6 @@ import { TransferError, TransferErrorCode } from '../../../files/transfer/errors
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { dataHostsFor } from '../../../core/offering/data-hosts.ts'
 import { openFinalLog } from '../../../files/logs/sparse-log.ts'
-
-/** How often the requester copies checkpoints from a job's only provider. Anything newer is lost with that provider. */
-const COPY_SAVED_EVERY_MS = 1_000
 
 /** @param work returns the work runtime, which is created later and can be replaced */
 export function openExchange(
@@ -72,7 +68,8 @@ export function openExchange(
     uploader,
     input: (job) => parts.files.input(job),
     async env(job, member) {
-      const env = withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member))
+      const stored = withBackupField(await parts.files.env(job), backups.defaultFor(job))
+      const env = withVolumes(stored, await ownVolumes.assign(job, member))
       const { contacts, jobs } = stateOf().requester
       const members = (gangOf(jobs[job])?.members ?? []).map(({ peer }) => peer)
       return mayLearnLocalPath(contacts, [member, ...members]) ? env : withoutOptionalPaths(env)
@@ -145,6 +142,7 @@ export function openExchange(
   const directUploads = new DirectUploads(blobs, hostPolicy, parts.traffic)
   /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
   const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: BACKUP_STORAGE }))
+  const remainders = new Remainders({ ...parts, network: p2p, saved })
   const collector = stopOnClose(
     new Collector({
       ...shared,
@@ -153,6 +151,11 @@ export function openExchange(
       resultUploads,
       reconciler: new Reconciler({ ...parts, saved, maxBytes, jobOf: (job) => stateOf().requester.jobs[job] }),
       membersOf,
+      remainders,
+      rolesOf(id) {
+        const job = stateOf().requester.jobs[id]
+        return { holder: backupHolder(job), lead: gangOf(job)?.driver }
+      },
       errorLinesOf: (job) =>
         hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
@@ -160,52 +163,9 @@ export function openExchange(
   )
   // Stores the checkpoints that programs write to `$SWARM_STORAGE`.
   const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_STORAGE }))
-  // The lead (`driver`) of a restartable job that may have no other provider, as with a range or a total of GPUs.
-  const onlyProvider = (id: string): string | undefined => {
-    const job = stateOf().requester.jobs[id]
-    return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
-  }
-  // The lead of a split writes the whole result.
-  const onlyWriter = (id: string): string | undefined => {
-    const job = stateOf().requester.jobs[id]
-    return job !== undefined && isSplit(job) && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : onlyProvider(id)
-  }
-  const copyOptions = { self, events, onlyProvider }
-  const copyEveryMs = COPY_SAVED_EVERY_MS
-  stopOnClose(new RequesterCopies({ ...copyOptions, storages }))
-  const onEnded = async (id: JobId): Promise<void> => {
-    const job = stateOf().requester.jobs[id]
-    if (job === undefined || (job.result !== undefined && job.outcome?.cause !== EndCause.driverLost)) return
-    const gang = job.gangs[lastStarted(job)]
-    if (gang === undefined) return
-    // The job ended without a result, which would have included the log, so copy the log now. The checkpoint backup
-    // matters more, so it is restored even if this fails.
-    if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
-    const record = parts.files.get(id)
-    const member = gang.members.find(({ peer }) => peer === gang.driver)
-    const isOnlyWriter = gang.members.length === 1 || job.spec.needs.nodes === 1 || job.spec.split !== undefined
-    if (record === undefined || member === undefined || !isOnlyWriter) return
-    if (job.awaitsFiles === true || record.unpacked.some(({ peer, missing }) => peer === member.peer && !missing))
-      return
-    const others = record.unpacked.filter(({ peer }) => peer !== member.peer)
-    const restoredOutput = await saved.stores.withStore(
-      id,
-      async (store) => await unpackBackup(store, member, record.output, maxBytes())
-    )
-    if (restoredOutput !== undefined)
-      await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [restoredOutput, ...others] })
-  }
-  const backups = stopOnClose(
-    new RequesterCopies({
-      ...copyOptions,
-      onlyProvider: onlyWriter,
-      storages: saved,
-      room: BACKUP_STORAGE,
-      copyEveryMs,
-      awaitChange: async (...args) => await saved.awaitChange(...args),
-      onEnded
-    })
-  )
+  const onlyProvider = (job: JobId): PeerId | undefined => restartableLead(stateOf().requester.jobs[job])
+  stopOnClose(new RequesterCopies({ self, events, onlyProvider, storages }))
+  const backups: JobBackups = stopOnClose(new JobBackups({ ...parts, stateOf, saved, collector, maxBytes }))
   return {
     local,
     access,
@@ -222,6 +182,7 @@ export function openExchange(
     hostPolicy,
     storages,
     saved,
+    remainders,
     backups
   }
 }

@@ -221,7 +221,10 @@ async function packAndStore(
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
       ...omitUndefined({ packageChanges: submission.packages?.changes, localChanges: submission.local?.changes }),
-      ...omitUndefined({ commit: submission.repository?.head?.commit }),
+      ...omitUndefined({
+        commit: submission.repository?.head?.commit,
+        subdir: submission.repository?.subdir || undefined
+      }),
       logAttempt: 0,
       unpacked: []
     }

@@ -129,7 +129,7 @@ export class Reconciler {
       const sizeBytes = totalBytes(objects, backup.files.values())
       if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
       const missing = backup.files.size === 0
-      const fill = async (partial: string): Promise<void> => await writeSavedFiles(objects, backup.files, partial)
+      const fill = async (partial: string): Promise<unknown> => await writeSavedFiles(objects, backup.files, partial)
       const name = outputFolderName(worker, [worker, ...record.unpacked])
       const { folder } = missing ? empty : await fillNewFolder(record.output, name, logNumberOf(record.logName), fill)
       const row = { ...empty, folder, sizeBytes, missing, reason: lossText(!missing, lost) }

@@ -40,6 +40,8 @@ export interface StorageInfo {
   holders: readonly PeerId[]
   /** Set on a replacement member. */
   discardsWrites?: boolean
+  /** Set if no other member keeps a replica, and no later attempt reads the storage. */
+  isForRequester?: boolean
 }
 
 /** Lease state that its parts need, and that the state machine's effects do not carry. */

@@ -25,6 +25,8 @@ import type { Meter } from '../../../core/usage/web-meter.ts'
 /** The polling interval and response timeout for checking another member's job API. */
 const POLL_INTERVAL_MS = 250
 const RESPONSE_TIMEOUT_MS = 5000
+/** How long a default backup outlasts its lease. Only the download of the result still needs it. */
+const DEFAULT_BACKUP_RETENTION_MS = 3_600_000
 
 export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
@@ -49,6 +51,8 @@ export class LeaseJobApi {
   readonly #scalars: ScalarCollector
   readonly #storage: LeaseStorage | undefined
   readonly #checkpointStorage: LeaseStorage | undefined
+  /** The checkpoint storage, if it has a replica and follows the head. */
+  #replicated: LeaseStorage | undefined
   #bearerToken: string | undefined
 
   constructor(options: LeaseJobApiOptions) {
@@ -78,13 +82,27 @@ export class LeaseJobApi {
    * @param token the attempt's Ray cluster token as hex, from which the bearer token between the members' nodes is
    * derived. The job knows it too, but its processes already trust each other across members. The bearer token only
    * keeps out other attempts.
+   * @param hasDefaultBackup whether one member keeps a backup for the requester to copy
    */
-  async open(token: string, members: readonly ReplicaMember[]): Promise<void> {
+  async open(token: string, members: readonly ReplicaMember[], hasDefaultBackup = false): Promise<void> {
     const { privileged, name, lease, self, info } = this.#options
-    const { storage: storageInfo, isElastic, isReplacement: discardsWrites = false } = info() ?? {}
+    const {
+      storage: storageInfo,
+      driver = self,
+      isPerNode,
+      isElastic,
+      isReplacement: discardsWrites = false
+    } = info() ?? {}
     const storage = storageInfo && { ...storageInfo, discardsWrites }
     if (storage !== undefined) this.#storage?.begin(this, members, storage)
-    if (storage !== undefined && isElastic === true) this.#checkpointStorage?.begin(this, members, storage)
+    if (isElastic === true) this.#replicated = this.#checkpointStorage
+    if (storage !== undefined) this.#replicated?.begin(this, members, storage)
+    if (storage !== undefined && hasDefaultBackup) {
+      // It lies where most is written: with rank 0, or else with the program. See `backupHolder`.
+      const head = isPerNode === true ? storage.head : driver
+      const placed = { head, holders: [], retentionMs: DEFAULT_BACKUP_RETENTION_MS, isForRequester: true }
+      this.#checkpointStorage?.begin(this, members, { ...storage, ...placed })
+    }
     const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
     this.#bearerToken = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
     const { hostname, port } = new URL(JOB_API_URL)
@@ -107,19 +125,19 @@ export class LeaseJobApi {
 
   moveStorage(head: PeerId): void {
     this.#storage?.moveTo(head)
-    this.#checkpointStorage?.moveTo(head)
+    this.#replicated?.moveTo(head)
   }
 
   /** Lets a new worker hold the storage's replica. */
   added(member: ReplicaMember): void {
     this.#storage?.added(member)
-    this.#checkpointStorage?.added(member)
+    this.#replicated?.added(member)
   }
 
   /** Stops waiting for a member that is lost. */
   lost(peer: PeerId): void {
     this.#storage?.lost(peer)
-    this.#checkpointStorage?.lost(peer)
+    this.#replicated?.lost(peer)
   }
 
   /** Resolves when another member's job API is closed or unresponsive, or when the signal aborts. */

@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream'
+import { install } from '@sinonjs/fake-timers'
 import test from 'ava'
 import { LeaseSaving, type LeaseSavingOptions } from './saving.ts'
 
@@ -84,6 +85,7 @@ function open(lines: object[], info: object = {}, attempt = 2) {
     ended: NEVER,
     emit: (event: string) => seen.events.push(event),
     ray: { startSaver: async () => saver },
+    maxBytes: 1000,
     resultFolders: () => undefined,
     onPreparing: () => {},
     onRestored: (text: string) => seen.log.push(text),
@@ -146,6 +148,25 @@ test('files are saved before a stop, and after the end unless a signal may have 
     await saving.finish(NEVER)
     t.is(seen.orders.join(' '), orders)
     t.deepEqual(seen.log, [])
+  }
+})
+
+test.serial("a default backup begins after its delay, and only for a friend's job that cannot restart", async (t) => {
+  const clock = install({ toFake: ['setTimeout', 'clearTimeout'] })
+  t.teardown(() => clock.uninstall())
+  for (const [info, runsMs, member] of [
+    [{}, 59_000, undefined],
+    [{}, 60_000, { attempt: 1, every_s: 60, max_bytes: 500 }],
+    [{ isStranger: true }, 60_000, undefined],
+    [{ isElastic: true }, 2000, { attempt: 2, every_s: 0, max_bytes: 1000 }]
+  ] as const) {
+    const { saving, seen } = open([], { ...ALONE, isElastic: false, isStranger: false, ...info })
+    saving.open({ everyMs: 60_000, maxBytes: 500 })
+    saving.begin()
+    await clock.tickAsync(runsMs)
+    await saving.end()
+    await clock.tickAsync(60_000)
+    t.like(seen.settings, { member })
   }
 })
 

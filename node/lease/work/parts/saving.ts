@@ -1,12 +1,14 @@
 /**
- * Checkpoints the files that a program writes, and restores them in a later attempt of a job with `--min-nodes`. A
- * saver process in the sandbox does the work, because the node never reads a job's files from outside.
+ * Checkpoints the files that a program writes, and restores them in a later attempt of a job with `--min-nodes`. Other
+ * jobs may have a default backup, which only their requester reads. A saver process in the sandbox does the work,
+ * because the node never reads a job's files from outside.
  */
 import { addAbortListener } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
+import type { DefaultBackup } from '../private-fields.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseJobApi } from './job-api.ts'
 import { FIRST_ADDED } from '../../../files/storage/backup-list.ts'
@@ -50,6 +52,7 @@ export class LeaseSaving {
   readonly #restored = Promise.withResolvers<string | { problem: string }>()
   readonly #flushed = Promise.withResolvers<void>()
   #saver: Promise<SandboxProcess> | undefined
+  #default: DefaultBackup | undefined
   #startTimer: NodeJS.Timeout | undefined
   #hasBegun = false
   /** Set once the saver has been sent `begin`. */
@@ -68,15 +71,20 @@ export class LeaseSaving {
     return this.#isSignaled
   }
 
-  get #isWanted(): boolean {
+  /** After `open`: whether the job has a default backup. */
+  get isDefault(): boolean {
+    return this.#default !== undefined
+  }
+
+  get #canRestart(): boolean {
     return this.#options.info()?.isElastic === true
   }
 
-  /** With `--sync local`, any rank may leave at any time, also the lead. */
+  /** With `--sync local` and `--min-nodes`, any rank may leave at any time, also the lead. */
   get #savesTogether(): boolean {
     const { members = [], addsWorkers, sync } = this.#options.info() ?? {}
     const hasOthers = members.length > 1 || addsWorkers === true
-    return this.#isWanted && hasOthers && sync?.mode !== 'local'
+    return hasOthers && (this.isDefault || (this.#canRestart && sync?.mode !== 'local'))
   }
 
   /**
@@ -86,7 +94,7 @@ export class LeaseSaving {
    */
   async restore(): Promise<void> {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
-    if (attempt === 1 || !this.#isWanted) return
+    if (attempt === 1 || !this.#canRestart) return
     const reportProgress = (): void => onPreparing('fetching what the program had saved')
     const restoredFiles = await withProgress(reportProgress, async () => {
       await this.#start()
@@ -100,10 +108,14 @@ export class LeaseSaving {
     if (info()?.driver === self && !isFirstStart) onRestored(restoreMessage(restoredFiles))
   }
 
-  /** Adds the route at which the members' savers meet, if they save together. */
-  open(): void {
-    const { self, info, jobApi, network } = this.#options
-    const { members = [], driver } = info() ?? {}
+  /**
+   * Adds the route at which the members' savers meet, if they save together.
+   * @param wanted the default backup that the requester asks for. A stranger gets no disk space for one.
+   */
+  open(wanted?: DefaultBackup): void {
+    const { self, info, jobApi, network, maxBytes } = this.#options
+    const { members = [], driver, isStranger } = info() ?? {}
+    if (!this.#canRestart && isStranger === false && maxBytes > 0) this.#default = wanted
     if (!this.#savesTogether) return
     if (driver !== self) {
       const leadAddress = (): string | undefined => network.members.find(({ peer }) => peer === driver)?.address
@@ -116,11 +128,16 @@ export class LeaseSaving {
   /** Starts checkpointing files. */
   begin(): void {
     const { isReplacement, addedIndex } = this.#options.info() ?? {}
-    if (this.#hasBegun || !this.#isWanted || isReplacement === true) return
+    if (this.#hasBegun || !(this.#canRestart || this.isDefault) || isReplacement === true) return
     this.#hasBegun = true
+    if (this.#default !== undefined) return this.#startAfter(this.#default.everyMs)
     // A worker that is added gets tasks at once.
     if (this.#saver !== undefined || addedIndex !== undefined) return void this.#startWatching()
-    this.#startTimer = setTimeout(() => void this.#startWatching(), START_AFTER_MS)
+    this.#startAfter(START_AFTER_MS)
+  }
+
+  #startAfter(delayMs: number): void {
+    this.#startTimer = setTimeout(() => void this.#startWatching(), delayMs)
   }
 
   #startWatching(): Promise<void> {
@@ -148,7 +165,7 @@ export class LeaseSaving {
 
   /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */
   async flush(graceMs: number, graceOver: AbortSignal): Promise<void> {
-    if (!this.#hasBegun || this.#programEnd !== '') return
+    if (!this.#hasBegun || this.isDefault || this.#programEnd !== '') return
     clearTimeout(this.#startTimer)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
@@ -193,14 +210,16 @@ export class LeaseSaving {
     saver.stdin.on('error', () => {})
     const { leavesRayResults, projectPath, returnsOutside, ...folders } = resultFolders() ?? {}
     const member = {
-      attempt,
+      // Such a job may have been queued for several attempts, but it has not run before.
+      attempt: this.isDefault ? 1 : attempt,
       number: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
       is_lead: driver === self,
       size: members.length,
-      max_bytes: maxBytes,
+      max_bytes: Math.min(maxBytes, this.#default?.maxBytes ?? Infinity),
       peer: this.#savesTogether ? self : '',
       is_per_node: isPerNode === true,
-      is_resilient: sync?.mode === 'local'
+      is_resilient: !this.isDefault && sync?.mode === 'local',
+      every_s: (this.#default?.everyMs ?? 0) / 1000
     }
     const places = {
       ...folders,
@@ -233,7 +252,7 @@ export class LeaseSaving {
     }
     if (typeof unrestored === 'string') this.#restored.resolve({ problem: unrestored })
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
-    if (typeof checkpointAttempt === 'number' && checkpointAttempt >= 1)
+    if (typeof checkpointAttempt === 'number' && checkpointAttempt >= 1 && !this.isDefault)
       this.#options.onCheckpoint(Math.min(Math.floor(checkpointAttempt), this.#options.attempt))
     if (signaled === true) this.#isSignaled = true
     if (flushed === true) this.#flushed.resolve()
@@ -250,8 +269,8 @@ export class LeaseSaving {
    * attempt will lack.
    */
   async #report(reason: string): Promise<void> {
-    const { ended, emit, onProblem } = this.#options
-    if (ended.aborted) return
+    const { signal, ended, emit, onProblem } = this.#options
+    if (ended.aborted || (this.isDefault && signal.aborted)) return
     emit('saving:failed', { reason })
     if (++this.#problemCount <= MAX_PROBLEMS) await onProblem(reason).catch(() => {})
   }

@@ -149,7 +149,8 @@ export class LeaseStorage {
       opened ??= openStore().then((store) => this.#open(store, jobApi, members, info))
       return opened
     }
-    if (this.#options.attempt > 1 || info.head !== this.#options.self) void storage().catch(() => {})
+    const mayHaveFiles = this.#options.attempt > 1 || info.head !== this.#options.self
+    if (mayHaveFiles && info.isForRequester !== true) void storage().catch(() => {})
     return storageRoute(storage, this.#storageKind.path, () => this.#options.storages.copied?.(this.#options.job))
   }
 
@@ -157,7 +158,7 @@ export class LeaseStorage {
     store: DiskStore,
     { agent }: Pick<JobApi, 'agent'>,
     members: readonly ReplicaMember[],
-    { requester, holders, head }: StorageInfo
+    { requester, holders, head, isForRequester = false }: StorageInfo
   ): PrimaryStorage {
     const { self, job, attempt, clock, emit, storages, silenceMs, restoreTimeoutMs } = this.#options
     const { signal } = this.#stopping
@@ -165,7 +166,7 @@ export class LeaseStorage {
     this.#replicas = new Replicas({
       store,
       agent,
-      members: others,
+      members: isForRequester ? [] : others,
       path: this.#storageKind.replicaPath,
       clock,
       signal,
@@ -205,7 +206,7 @@ export class LeaseStorage {
       fetch,
       onChange: (changes) => this.#onChange(changes)
     })
-    void this.#replicate(storage)
+    if (!isForRequester) void this.#replicate(storage)
     return storage
   }
 

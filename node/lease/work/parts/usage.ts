@@ -64,6 +64,8 @@ export class LeaseUsage {
   #isOver = false
   #lastCpuSample: { monoMs: number; cpuMs: number } | undefined
   #totals: UsedResources = {}
+  /** The job's traffic until the last sample, and since the one before. */
+  #traffic = { bytes: 0, recentBytes: 0 }
 
   constructor(options: LeaseUsageOptions) {
     this.#options = options
@@ -93,6 +95,11 @@ export class LeaseUsage {
   /** How long the program has left all its GPUs idle. Preparing and downloading count as use. */
   idleMs(): number {
     return this.#idleTime.idleMs(this.#options.clock.monoMs())
+  }
+
+  /** Whether the job uses the network, or waits for its datasets. */
+  isTransferring(): boolean {
+    return !this.#isOver && (this.#traffic.recentBytes > DOWNLOAD_BYTES || this.#dataPct() !== undefined)
   }
 
   /** Measures once more, so that short jobs have values too. */
@@ -135,6 +142,8 @@ export class LeaseUsage {
     const used = (await privileged.usage(name).catch(() => undefined)) ?? {}
     const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
+    const bytes = bytesOf(used) + bytesOf(this.#options.streamed?.() ?? {})
+    this.#traffic = { bytes, recentBytes: bytes - this.#traffic.bytes }
     // A job in the host's network has no counter of its own, and may be downloading at any time.
     const { receivedBytes = Infinity } = used
     if (receivedBytes - (this.#totals.receivedBytes ?? 0) > DOWNLOAD_BYTES) this.#idleTime.reset()
