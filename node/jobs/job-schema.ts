@@ -299,7 +299,7 @@ const ProviderResultSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'folder', 'reason'),
   sizeBytes: Count,
   missing: z.boolean().describe('the provider had no result or was unreachable'),
-  isBackup: z.literal(true).optional().describe('the provider was lost, and the files are those of its last backup'),
+  isBackup: z.literal(true).optional().describe('a provider was lost, and the files are those of a whole backup'),
   leftBehind: z
     .string()
     .optional()

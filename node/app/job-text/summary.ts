@@ -175,7 +175,7 @@ export function endLines(
   deletion = ''
 ): string {
   const mayStillArrive =
-    view.mayGetFiles === true && result?.providers.some(({ missing, isBackup }) => missing || isBackup) === true
+    view.mayGetFiles === true && result?.providers.some(({ missing, reason }) => missing || reason !== '') === true
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',

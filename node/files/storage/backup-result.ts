@@ -1,10 +1,12 @@
 /** A provider that was lost returns no files, so the requester's backup of them is its result. */
 import { posix } from 'node:path'
 import { roughly } from '../../core/text/duration.ts'
+import { someNames } from '../../core/text/some-names.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
 import type { JobRecord, UnpackedOutput } from '../transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../transfer/output-folder.ts'
 import { addToNote, LEFT_OUT_NOTE, noteDeleted, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
+import { isByProduct } from '../transfer/unshared/by-products.ts'
 import {
   type BackupObjects,
   byResultPath,
@@ -20,12 +22,16 @@ import {
 } from './backup-list.ts'
 import type { DiskStore } from './disk-store.ts'
 
+const MAX_NAMES = 5
+
 export interface BackupOptions extends Pick<JobRecord, 'logName' | 'localPaths' | 'subdir'> {
   /** Set if the provider is not the job's lead. */
   isWorker?: boolean
   /** All providers of the job. */
   members?: readonly Provider[]
   endedAt?: number
+  /** Whether a backup without files counts as a result. */
+  mayBeEmpty?: boolean
 }
 
 /** Restores the backed-up files of a provider into a new folder in `parent`. Returns undefined if it has none. */
@@ -46,7 +52,7 @@ export async function unpackBackup(
     const files = asInResult(selectFiles(objects, list.files, maxBytes), options)
     const deleted = list.deleted.map((path) => fromWorkingDir(path, subdir))
     const backup = `its last backup, taken ${roughly(Math.max(0, endedAt - at))} before the job ended`
-    if (files.size === 0 && deleted.length === 0)
+    if (files.size === 0 && deleted.length === 0 && options.mayBeEmpty !== true)
       return { ...row, missing: true, reason: `there are no files in ${backup}` }
     const sizeBytes = totalBytes(objects, files.values())
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
@@ -62,8 +68,10 @@ export async function unpackBackup(
     }
     const place = [parent, outputFolderName(row, members), logNumberOf(options.logName)] as const
     const { folder, filled } = await fillNewFolder(...place, fill)
-    const reason = `these files are ${backup}${filled}`
-    return { ...row, folder, sizeBytes, missing: false, isBackup: true, reason }
+    const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
+    const doubt = torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
+    const reason = `these files are ${backup}${filled}${doubt}`
+    return { ...row, folder, sizeBytes, missing: false, reason, ...(doubt === '' && { isBackup: true }) }
   } catch (error) {
     return { ...row, missing: true, reason: `its backup cannot be restored: ${(error as Error).message}` }
   }
@@ -106,7 +114,11 @@ function asInResult(files: Map<string, SavedFile>, { localPaths, subdir = '' }: 
 
 /** The files by their paths in the result. `~/ray_results` gets a free name, if all of it is there and fits. */
 function selectFiles(objects: BackupObjects, saved: MemberList['files'], maxBytes: number): Map<string, SavedFile> {
-  const files = new Map([...byResultPath(saved, (path, file) => file.link !== undefined || isWritable(path, file))].filter(([, file]) => isStored(objects, file)))
+  const files = new Map(
+    [...byResultPath(saved, (path, file) => file.link !== undefined || isWritable(path, file))].filter(([, file]) =>
+      isStored(objects, file)
+    )
+  )
   const taken = new Set([...files.keys()].map((path) => path.split('/')[0]))
   let name: string = RAY_RESULTS
   for (let number = 2; taken.has(name); number++) name = `${RAY_RESULTS}${number}`

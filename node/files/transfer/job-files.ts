@@ -69,7 +69,7 @@ export interface UnpackedOutput {
   reason: string
   /** Set if the result stays with its provider, even if `folder` has a copy of it. */
   kept?: KeptResult
-  /** Set if the files are those of the provider's last backup. */
+  /** Set if the files are those of the provider's last backup, and none of them may be torn. */
   isBackup?: true
   /** Describes the files of the working directory that did not fit in the result. Absent if there are none. */
   leftBehind?: string
@@ -163,6 +163,8 @@ export interface JobRecord {
    */
   logName?: string
   unpacked: UnpackedOutput[]
+  /** Outputs that are newer than the backup in `unpacked`. They count again once the lost provider is back. */
+  setAside?: UnpackedOutput[]
   /** What has become of the files of lost providers. */
   dropped?: Array<Pick<UnpackedOutput, 'peer' | 'name' | 'reason'>>
   /** Set unless the job's field or the setting turned `strict` off. */

@@ -89,7 +89,7 @@ export class OutputFetcher {
     const maxBytes = this.#options.maxBytes()
     const { job, holders, outputs } = effect
     const { peer, name, blob } = output
-    const existingRow = record.unpacked.find(
+    const existingRow = [...record.unpacked, ...(record.setAside ?? [])].find(
       (each) => each.peer === peer && each.name === name && each.sha256 === blob.sha256 && !each.missing
     )
     if (existingRow !== undefined) return { row: existingRow, isRetryable: false }

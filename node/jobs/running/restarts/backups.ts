@@ -15,7 +15,7 @@ import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { BACKUP_STORAGE, DEFAULT_BACKUP_EVERY_MS } from '../../../files/storage/room.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import type { Collector } from '../../../files/transfer/collector.ts'
-import type { JobFiles, JobRecord } from '../../../files/transfer/job-files.ts'
+import type { JobFiles, JobRecord, UnpackedOutput } from '../../../files/transfer/job-files.ts'
 import type { DefaultBackup } from '../../../lease/work/private-fields.ts'
 import { mayLearnLocalPath } from '../../fields/local-paths.ts'
 import { owesOutput } from '../../member-view.ts'
@@ -110,30 +110,45 @@ export class JobBackups {
   }
 
   async #onEnded(id: JobId): Promise<void> {
-    const { files, saved, collector, stateOf, maxBytes } = this.#options
+    const { files, collector, stateOf } = this.#options
     const job = stateOf().requester.jobs[id]
     const gang = job?.gangs[lastStarted(job)]
     if (job === undefined || gang === undefined) return
     // A result would have included the log. The backup matters more, so it is restored even if this fails.
     if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
-    for (const member of membersToRestore(job, gang)) {
-      const record = files.get(id)
-      if (record === undefined || !lacksOutput(job, record, member)) continue
-      const options = { ...record, members: gang.members, isWorker: member.peer !== gang.driver }
-      const row = await saved.stores.withStore(
-        id,
-        async (store) => await unpackBackup(store, member, record.output, maxBytes(), options)
-      )
-      // The provider may have come back meanwhile, with newer files.
-      const current = files.get(id) ?? record
-      if (row === undefined || !lacksOutput(job, current, member)) continue
-      const reason =
-        job.spec.needs.minNodes > 0
-          ? `the job ended before it could restart: ${row.reason}`
-          : `${row.reason}; ${DEFAULT_ADVICE}`
-      const others = current.unpacked.filter(({ peer, name }) => peer !== row.peer || name !== row.name)
-      await files.save({ ...current, unpacked: [{ ...row, reason }, ...others] })
+    const members = membersToRestore(job, gang)
+    const rowOf = ({ peer }: GangMember): UnpackedOutput | undefined =>
+      files.get(id)?.unpacked.find((row) => row.peer === peer)
+    const isLost = (member: GangMember): boolean => lacksOutput(job, rowOf(member))
+    for (const member of members.filter(isLost)) await this.#restore(job, gang, member, () => isLost(member))
+    const hasBackup = (member: GangMember): boolean => rowOf(member)?.sha256 === '' && rowOf(member)?.missing === false
+    if (job.outcome?.cause === EndCause.succeeded || !members.some(hasBackup)) return
+    // A program can only resume from the files of one moment, so the other members' newer ones are set aside.
+    for (const member of members.filter((each) => !hasBackup(each))) {
+      const own = rowOf(member)
+      if (own?.sizeBytes !== 0 || own.missing) await this.#restore(job, gang, member, () => rowOf(member) === own, true)
     }
+  }
+
+  /** @param isWanted false once the provider has come back, with newer files */
+  async #restore(job: Job, gang: Gang, member: GangMember, isWanted: () => boolean, mayBeEmpty = false): Promise<void> {
+    const { files, saved, maxBytes } = this.#options
+    const before = files.get(job.job)
+    if (before === undefined) return
+    const options = { ...before, members: gang.members, isWorker: member.peer !== gang.driver, mayBeEmpty }
+    const row = await saved.stores.withStore(
+      job.job,
+      async (store) => await unpackBackup(store, member, before.output, maxBytes(), options)
+    )
+    const record = files.get(job.job) ?? before
+    const newer = record.unpacked.find(({ peer, missing }) => peer === member.peer && !missing)
+    if (row === undefined || !isWanted() || (row.missing && newer !== undefined)) return
+    const advice = newer === undefined ? DEFAULT_ADVICE : `its newer files are in ${newer.folder}`
+    const reason =
+      job.spec.needs.minNodes > 0 ? `the job ended before it could restart: ${row.reason}` : `${row.reason}; ${advice}`
+    const others = record.unpacked.filter(({ peer, name }) => peer !== row.peer || name !== row.name)
+    const setAside = newer && { setAside: [...(record.setAside ?? []), newer] }
+    await files.save({ ...record, ...setAside, unpacked: [{ ...row, reason }, ...others] })
   }
 }
 
@@ -148,7 +163,6 @@ function membersToRestore({ spec, result, outcome, awaitsFiles }: Job, gang: Gan
 }
 
 /** An output that this node has refused, as for its size, keeps its row with the reason. */
-function lacksOutput({ awaitsFiles, outcome }: Job, { unpacked }: JobRecord, member: GangMember): boolean {
-  const isUnreachable = awaitsFiles === true || outcome?.cause === EndCause.driverLost
-  return unpacked.every(({ peer, missing }) => peer !== member.peer || (missing && isUnreachable))
+function lacksOutput({ awaitsFiles, outcome }: Job, row: UnpackedOutput | undefined): boolean {
+  return row === undefined || (row.missing && (awaitsFiles === true || outcome?.cause === EndCause.driverLost))
 }

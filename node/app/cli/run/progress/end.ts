@@ -155,7 +155,7 @@ async function printBriefResult(
   if (deletion !== '') err.line(deletion)
   if (result !== undefined && hasRun(view))
     for (const line of await writtenLines(result, err.width, namesFiles)) err.line(line)
-  if (view.mayGetFiles === true && result?.providers.some(({ missing, isBackup }) => missing || isBackup) === true)
+  if (view.mayGetFiles === true && result?.providers.some(({ missing, reason }) => missing || reason !== '') === true)
     err.line(`the missing files may still arrive; check with: swarm job result ${job}`)
   if (exitCode !== ExitCode.ok) err.line(err.colors.dim(`details: swarm job show ${job}`))
 }
