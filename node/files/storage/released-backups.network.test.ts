@@ -144,6 +144,8 @@ for (const release of RELEASES)
     t.like(result, { missing: false })
     t.deepEqual(filesIn(join(parent, 'olga')), {
       ...WRITTEN,
+      'out/last/model.bin': WRITTEN['out/checkpoint-20/model.bin'],
+      'out/last/state.json': WRITTEN['out/checkpoint-20/state.json'],
       'metrics.csv': METRICS,
       'ray_results/run/trial/result.json': TRIAL_RESULT
     })
