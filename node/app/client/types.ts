@@ -4201,7 +4201,7 @@ export interface Operations {
         sizeBytes: number
         /** the provider had no result or was unreachable */
         missing: boolean
-        /** the provider was lost, and the files are those of its last backup */
+        /** a provider was lost, and the files are those of a whole backup */
         isBackup?: true | undefined
         /** sockets, links to nothing and deleted files; the result is complete without them */
         leftBehind?: string | undefined
@@ -4229,7 +4229,7 @@ export interface Operations {
             sizeBytes: number
             /** the provider had no result or was unreachable */
             missing: boolean
-            /** the provider was lost, and the files are those of its last backup */
+            /** a provider was lost, and the files are those of a whole backup */
             isBackup?: true | undefined
             /** sockets, links to nothing and deleted files; the result is complete without them */
             leftBehind?: string | undefined
