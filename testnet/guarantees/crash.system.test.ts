@@ -127,7 +127,7 @@ for (const row of backupRows.filter(({ sandbox, writer }) => sandbox === 'full' 
       'cat kept grown changed | sha256sum > sum'
     ]
     await requester.write({ [`${name}/program.sh`]: program.join('\n') })
-    await network.start(row, { name, command: 'sh program.sh' })
+    await network.start(row, { name, command: 'sh program.sh', fields: {} })
     const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
     await untilCopied(job, 9e6)
     await requester.ok('job', 'exec', job, '--rank=0', '--', 'touch', '/tmp/go')

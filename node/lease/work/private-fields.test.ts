@@ -23,7 +23,7 @@ test('fields keep the format in which queued jobs store them', (t) => {
     {
       ...fields,
       aliases: undefined,
-    backup: undefined,
+      backup: undefined,
       localMounts: undefined,
       needsNamedPaths: false,
       declared: undefined,

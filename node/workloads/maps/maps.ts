@@ -196,8 +196,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const isFinished = previous?.end?.state === MapState.completed && previous.end.failed === 0
         // Nothing but new results can settle a failed check.
         const isWrong = failingHazards(previous?.end).some(({ kind }) => kind === 'wrong')
-        const isOutdated =
-          isFinished && (isWrong || (await whyOutdated(node, folder.dir, [job]))[0] !== undefined)
+        const isOutdated = isFinished && (isWrong || (await whyOutdated(node, folder.dir, [job]))[0] !== undefined)
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&

@@ -94,7 +94,12 @@ export async function discardInterrupted({ interrupted, levels }: Host, dataDir:
   await levels?.destroy(name).catch(() => {})
 }
 
-async function sweepAndProbe(config: Config, self: string, records: Map<string, PackingRecord>, previous?: Host): Promise<Host> {
+async function sweepAndProbe(
+  config: Config,
+  self: string,
+  records: Map<string, PackingRecord>,
+  previous?: Host
+): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   // A pool runs no jobs itself, and offers what its providers have, so there is nothing to probe.
   if (config.pool !== undefined) return host

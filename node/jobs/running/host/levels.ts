@@ -145,7 +145,9 @@ export class Levels {
 
   /** The implementation of this level, whatever the setting. Undefined if it does not work here. */
   async working(sandbox: LevelName): Promise<Privileged | undefined> {
-    for (const level of this.#table.filter((each) => each.sandbox === sandbox && (sandbox !== 'full' || this.#isRoot))) {
+    for (const level of this.#table.filter(
+      (each) => each.sandbox === sandbox && (sandbox !== 'full' || this.#isRoot)
+    )) {
       const privileged = await this.#open(level)
       if ((await privileged.capabilities()).missing.length === 0) return privileged
     }

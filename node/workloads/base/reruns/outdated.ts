@@ -18,10 +18,16 @@ export const NEW_MODEL = 'a model has a new commit'
  * their commits, so any of them may have loaded a model.
  * @param dir the workload's directory
  */
-export async function whyOutdated(node: HubNode, dir: string, jobs: readonly ProgramJob[]): Promise<Array<string | undefined>> {
+export async function whyOutdated(
+  node: HubNode,
+  dir: string,
+  jobs: readonly ProgramJob[]
+): Promise<Array<string | undefined>> {
   if (await hasMovedModels(node, dir)) return jobs.map(() => NEW_MODEL)
   return jobs.map(({ volume, needs }) =>
-    parseVolumes(volume).length > 0 || needs.egress === 'internet' ? 'it reads a named volume or the internet' : undefined
+    parseVolumes(volume).length > 0 || needs.egress === 'internet'
+      ? 'it reads a named volume or the internet'
+      : undefined
   )
 }
 
