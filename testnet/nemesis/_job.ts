@@ -1,5 +1,5 @@
 /** The job of one trial. It is detached, so that it outlives its requester's node. */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { apiClient, responseJson } from '../../node/app/http/client.ts'
@@ -10,11 +10,17 @@ import { eventLines } from '../local/history.ts'
 import type { NodePlan } from '../local/plan.ts'
 import { until } from '../local/process.ts'
 import type { Network } from './_network.ts'
-import type { Fault, FaultKind, Trial } from './_plan.ts'
+import { describeTrial, type Fault, type FaultKind, type Trial } from './_plan.ts'
+import { writeProject } from './_programs.ts'
 import { judge, type Judgement } from './_verdict.ts'
 
 const POLL_MS = 1000
 const BACKUP_WITHIN_MS = 45_000
+/** The first backup of a job without `--min-nodes` is due after a minute. */
+const DEFAULT_BACKUP_WITHIN_MS = 180_000
+/** Far less than the timeout of a start, which would end the attempt anyway. */
+const NOTICED_WITHIN_MS = 75_000
+const LEASE_POLL_MS = 100
 const REQUEST_MS = 20_000
 
 export interface Outcome extends Judgement {
@@ -34,15 +40,26 @@ export class TrialJob {
   #id = ''
   #view: JobView | undefined
   #error: string | undefined
+  /** Set if a rerun's trial has ended before its second job. */
+  #early: Judgement | undefined
 
   constructor(network: Network, trial: Trial) {
     this.#network = network
     this.#trial = trial
     this.#dir = mkdtempSync(join(tmpdir(), `nemesis-seed-${trial.seed}-`))
+    writeProject(this.#project, trial.program)
+  }
+
+  get #project(): string {
+    return join(this.#dir, 'project')
   }
 
   get isActive(): boolean {
     return this.#error === undefined && this.#view?.phase !== 'ended'
+  }
+
+  get awaitsRerun(): boolean {
+    return this.#error === undefined && this.#early === undefined
   }
 
   /** The lead comes first. */
@@ -58,23 +75,18 @@ export class TrialJob {
   }
 
   async submit(): Promise<void> {
-    const { seed, program, stepMs, faults } = this.#trial
-    const project = join(this.#dir, 'project')
-    for (const file of ['trial_steps.py', program.command[1]])
-      cpSync(join(import.meta.dirname, 'programs', file), join(project, file))
-    if (program.hasInbox) {
-      mkdirSync(join(project, 'inbox'))
-      for (let id = 0; id < program.count; id++) writeFileSync(join(project, `inbox/${id}`), `${id}\n`)
-    }
+    const { seed, program, stepMs, faults, rerun } = this.#trial
+    this.#view = undefined
     const heals = program.usesRay && faults.some(([, target]) => target === 'worker')
     this.#id = await this.#network.submit(
       this.#network.requester,
       `--name=seed-${seed}`,
       `--nodes=${program.nodes}`,
-      `--min-nodes=${heals ? 1 : program.nodes}`,
+      // With `--output`, only `--in-place` applies a result.
+      rerun ? '--in-place' : `--min-nodes=${heals ? 1 : program.nodes}`,
       '--timeout=bids=10s',
       '--timeout=start=200s',
-      `--working-dir=${project}`,
+      `--working-dir=${this.#project}`,
       `--output=${join(this.#dir, 'results')}`,
       `--env=NEMESIS_COUNT=${program.count}`,
       `--env=NEMESIS_STEP_S=${stepMs / 1000}`,
@@ -87,22 +99,25 @@ export class TrialJob {
 
   /** Waits until the program has made new progress, and a second machine has it. */
   async waitForBackup(): Promise<void> {
-    const { program, reports, setup } = this.#trial
+    const { program, reports, setup, rerun } = this.#trial
     await this.#until('all members to run', ({ phase }) => phase === 'running' && this.members.length === program.nodes)
     if (this.#view?.members.some(({ payment }) => (payment !== undefined) !== (setup === 'paid')))
       throw new Error(`the job's payment does not fit the setup '${setup}'`)
     await this.#waitForProgress(reports)
+    if (rerun === 'back at once' || program.outgrowsBackup) return
     const since = Date.now()
+    // The first backup may have begun before that progress, but not a default one, which comes much later.
+    const needed = rerun ? 0 : 1
     const hasBackup = (): boolean => {
-      // The first backup may have begun before that progress.
       const saved = Math.max(
-        ...this.members.map((node) => this.#timesOf(node.dataDir, 'saving:saved', since)[1] ?? Infinity)
+        ...this.members.map((node) => this.#timesOf(node.dataDir, 'saving:saved', since)[needed] ?? Infinity)
       )
       if (saved === Infinity) return false
-      return program.nodes > 1 || this.#timesOf(this.#network.managerDataDir, 'storage:copied', saved).length > 0
+      const membersHoldIt = program.nodes > 1 && rerun === undefined
+      return membersHoldIt || this.#timesOf(this.#network.managerDataDir, 'storage:copied', saved).length > 0
     }
     // The fault comes anyway: a job that is never backed up must not pass.
-    await this.#until('a backup', hasBackup, BACKUP_WITHIN_MS).catch(() =>
+    await this.#until('a backup', hasBackup, rerun ? DEFAULT_BACKUP_WITHIN_MS : BACKUP_WITHIN_MS).catch(() =>
       this.#notes.add('no backup was seen in time')
     )
   }
@@ -121,12 +136,54 @@ export class TrialJob {
     )
   }
 
+  /** Resolves as soon as a provider has leased the next attempt, which is before it has restored the files. */
+  async waitForLease(since: number): Promise<void> {
+    await until('a new lease', () => this.#isLeased(since), TIMEOUT_MS, LEASE_POLL_MS)
+  }
+
+  #isLeased(since: number): boolean {
+    return this.#timesOf(this.#network.managerDataDir, 'job:leased', since).length > 0
+  }
+
+  async outliveSuccessor(kind: FaultKind, successor: NodePlan, since: number): Promise<void> {
+    this.#faults.push([kind, 'successor'])
+    // After a Commit without an answer, the protocol waits for the timeout of a start.
+    if (!this.#isLeased(since)) return void this.#notes.add('the successor had not leased it yet')
+    await this.#until(`giving up ${successor.name}`, () => !this.members.includes(successor), NOTICED_WITHIN_MS)
+  }
+
+  async waitForEnd(): Promise<void> {
+    await this.#until('the end', () => false)
+  }
+
+  /** Waits until a provider that has come back has delivered the files of the ended job. */
+  async waitForFiles(): Promise<void> {
+    await until('the files', async () => (await this.#readView()).mayGetFiles !== true, TIMEOUT_MS, POLL_MS)
+  }
+
+  /** Does what the user of a failed job does. If a file is not applied, she knows not to repeat the command. */
+  async applyResult(): Promise<void> {
+    await this.#readLog()
+    const { code } = await this.#command('job', 'wait', this.#id)
+    if (code === 0) this.#early = { verdict: 'wrong', detail: 'exit 0 after the crash', isExpected: false }
+    else if (code !== 123) throw new Error(`the crash ended it with ${code} instead of 123`)
+    const { text } = await this.#command('job', 'apply', this.#id, '--yes')
+    const refusal = /^not applied.*/m.exec(text)?.[0]
+    if (refusal !== undefined) this.#early ??= { verdict: 'loud', detail: refusal, isExpected: false }
+  }
+
+  /** No fault follows, so the program may hurry. */
+  async rerun(): Promise<void> {
+    writeFileSync(join(this.#project, 'go'), '')
+    await this.submit()
+    await this.waitForEnd()
+  }
+
   async finish(): Promise<void> {
     await this.#waitForProgress(1)
     // The job can end before this command does, so its exit code says nothing.
-    const { text } = await this.#network.swarm(this.#network.requester, 'job', 'exec', this.#id, '--', 'touch', 'go')
-    this.#log.add(text)
-    await this.#until('the end', () => false)
+    await this.#command('job', 'exec', this.#id, '--', 'touch', 'go')
+    await this.waitForEnd()
   }
 
   async outcome(): Promise<Outcome> {
@@ -136,30 +193,33 @@ export class TrialJob {
     const { verdict, detail, isExpected } = judgement
     if (verdict === 'right') rmSync(this.#dir, { recursive: true })
     else this.#keepLogs()
-    const { seed, name, setup } = this.#trial
-    const trial = [name, setup, ...this.#faults.map((fault) => fault.join(' '))].join(', ')
+    const trial = describeTrial(this.#trial, this.#faults)
     const word = verdict === 'loud' && isExpected ? 'loud, as expected' : verdict
     return {
       ...judgement,
       dir: this.#dir,
-      line: `seed ${seed}: ${word} (${trial}): ${[detail, ...this.#notes].join('; ')}`
+      line: `seed ${this.#trial.seed}: ${word} (${trial}): ${[detail, ...this.#notes].join('; ')}`
     }
   }
 
   async #judge(): Promise<Judgement> {
     await this.#readLog()
     if (this.#error !== undefined) throw new Error(this.#error)
-    const { code, text } = await this.#network.swarm(this.#network.requester, 'job', 'wait', this.#id)
-    this.#log.add(text)
+    if (this.#early !== undefined) return this.#early
+    const { code } = await this.#command('job', 'wait', this.#id)
     if (code === 0 && this.#faults.length < this.#trial.faults.length) throw new Error('it ended before its faults')
     return judge(this.#trial.program, {
       code,
-      output: join(this.#dir, 'results'),
+      output: this.#trial.rerun ? this.#project : join(this.#dir, 'results'),
       starts: this.#reports('from').map(({ step }) => step),
-      losses: this.#faults.filter(([, target]) => target === 'lead' || target === 'worker').length,
-      lostHost: this.#faults.some(([, target]) => target === 'host'),
-      lostWorker: this.#faults.some(([, target]) => target === 'worker')
+      faults: this.#faults
     })
+  }
+
+  async #command(...args: string[]): Promise<{ code: number; text: string }> {
+    const { code, text } = await this.#network.swarm(this.#network.requester, ...args)
+    this.#log.add(`$ swarm ${args.join(' ')}\n${text}\nexit ${code}`)
+    return { code, text }
   }
 
   #keepLogs(): void {
@@ -188,11 +248,16 @@ export class TrialJob {
     timeoutMs = TIMEOUT_MS
   ): Promise<void> {
     const check = async (): Promise<boolean> => {
-      const init = { signal: AbortSignal.timeout(REQUEST_MS) }
-      this.#view = (await responseJson(this.#api.$get({ param: { job: this.#id } }, { init }))) as JobView
-      return this.#view.phase === 'ended' || (await holds(this.#view))
+      const view = await this.#readView()
+      return view.phase === 'ended' || (await holds(view))
     }
     await until(what, check, timeoutMs, POLL_MS)
+  }
+
+  async #readView(): Promise<JobView> {
+    const init = { signal: AbortSignal.timeout(REQUEST_MS) }
+    this.#view = (await responseJson(this.#api.$get({ param: { job: this.#id } }, { init }))) as JobView
+    return this.#view
   }
 
   get #api() {

@@ -1,8 +1,8 @@
 /** Runs the trials of some seeds, and prints a line for each and the totals. */
 import { Command, InvalidArgumentError } from 'commander'
-import { drawTrial } from './_plan.ts'
+import { describeTrial, drawTrial } from './_plan.ts'
 import { runTrials } from './_rounds.ts'
-import { VERDICTS } from './_verdict.ts'
+import { totals, type Verdict } from './_verdict.ts'
 
 function addSeeds(text: string, seeds: number[] = []): number[] {
   const [, first, last = first] = /^([1-9]\d*)(?:-(\d+))?$/.exec(text) ?? []
@@ -12,18 +12,17 @@ function addSeeds(text: string, seeds: number[] = []): number[] {
 }
 
 function list(seeds: number[]): void {
-  for (const { seed, name, setup, faults } of seeds.map(drawTrial))
-    console.log(`seed ${seed}: ${[name, setup, ...faults.map((fault) => fault.join(' '))].join(', ')}`)
+  for (const trial of seeds.map(drawTrial)) console.log(`seed ${trial.seed}: ${describeTrial(trial, trial.faults)}`)
 }
 
 async function run(seeds: number[]): Promise<void> {
-  const verdicts: string[] = []
+  const verdicts: Verdict[] = []
   for await (const { line, verdict, isExpected } of runTrials(seeds)) {
     console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
     verdicts.push(verdict)
     if (!isExpected) process.exitCode = 1
   }
-  console.log(VERDICTS.map((verdict) => `${verdicts.filter((each) => each === verdict).length} ${verdict}`).join(', '))
+  console.log(totals(verdicts))
 }
 
 await new Command('nemesis')

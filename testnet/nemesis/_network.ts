@@ -22,6 +22,8 @@ const COMMON = {
 }
 /** Without a cgroup, a provider runs one job per unit. */
 const NINE_UNITS = { SWARM_CLAIM_GPUS: 'Fake:8GB:9', SWARM_CPU_UNIT_CORES: '0' }
+/** One program outgrows this limit. */
+const BACKUP_LIMIT = { SWARM_SAVED_MIB: '64' }
 const PROVIDER_SETTINGS = {
   full: {},
   deputy: {},
@@ -50,7 +52,7 @@ export class Network {
     this.providers = testnet.nodes.filter(({ role }) => role === 'provider')
   }
 
-  static async up(setup: Setup, providers: number): Promise<Network> {
+  static async up(setup: Setup, providers: number, isAmongFriends: boolean): Promise<Network> {
     await using undo = new AsyncDisposableStack()
     // Other users may be unable to access TMPDIR.
     const dir = undo.adopt(mkdtempSync('/var/tmp/nemesis-'), (path) => rmSync(path, { recursive: true }))
@@ -60,23 +62,20 @@ export class Network {
       providers,
       requesters: setup === 'deputy' ? 2 : 1,
       seed: 1,
-      memoryMib: 6000,
+      cpus: 2,
+      memoryMib: 8000,
       isTemporary: true,
-      env: (_, role) => ({ ...COMMON, ...(role === 'provider' && PROVIDER_SETTINGS[setup]) }),
+      env: (_, role) => ({ ...COMMON, ...(role === 'provider' && { ...BACKUP_LIMIT, ...PROVIDER_SETTINGS[setup] }) }),
       ...(isRootless && { sandbox: setup, prepare: (nodes) => dropRoot(dir, nodes.slice(0, providers)) })
     })
     undo.defer(() => testnet.down())
     const network = new Network(dir, testnet)
-    if (setup === 'paid') await network.#allowStatements()
+    if (setup === 'paid') await network.ok(network.requester, 'limit', '100USD')
+    if (setup === 'paid' || isAmongFriends) for (const provider of network.providers) await network.#befriend(provider)
     await waitForProviders(testnet, [network.requester], TIMEOUT_MS)
     if (network.host !== undefined) await network.#useDeputy(network.host)
     undo.move()
     return network
-  }
-
-  async #allowStatements(): Promise<void> {
-    await this.ok(this.requester, 'limit', '100USD')
-    for (const provider of this.providers) await this.#befriend(provider)
   }
 
   async #useDeputy(host: NodePlan): Promise<void> {
@@ -141,7 +140,7 @@ export class Network {
 
   /** Pauses all other providers, so that the jobs of a round land on the same ones. */
   async offerOnly(open: NodePlan[]): Promise<void> {
-    for (const node of this.providers) {
+    for (const node of this.providers.filter((each) => this.testnet.running(each))) {
       const { provider } = this.testnet.client(node)
       await responseJson(open.includes(node) ? provider.resume.$post() : provider.pause.$post({ json: {} }))
     }

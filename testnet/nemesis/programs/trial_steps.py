@@ -1,5 +1,7 @@
 """What all programs share. They work slowly, and cannot finish, until the harness creates the file `go`."""
 
+from __future__ import annotations
+
 import os
 import threading
 import time
@@ -72,6 +74,13 @@ def open_rows(path: Path, keep: int) -> BinaryIO:
     if len(rows) > keep:
         os.truncate(path, sum(map(len, rows[:keep])))
     return path.open("ab", buffering=0)
+
+
+def drop_unsaved(path: Path, number: int | None) -> None:
+    """Drops the last row if it is cut off, or has this ID, whose progress was not saved."""
+    rows = path.read_bytes().splitlines(keepends=True) if path.exists() else []
+    if rows and (not rows[-1].endswith(b"\n") or int(rows[-1]) == number):
+        os.truncate(path, sum(map(len, rows[:-1])))
 
 
 def missing_parts() -> list[int]:
