@@ -142,7 +142,6 @@ test('protected paths and obstacles are kept, each with its reason', async (t) =
     'bare/objects': '/',
     data: '-> ../elsewhere',
     alias: '-> file',
-    '.gitignore': 'file\nfolder\n',
     file: 'old',
     'folder/a': 'old'
   })
@@ -182,7 +181,7 @@ const RETYPED: Record<string, [before: Tree, after: Tree]> = {
 for (const [title, [before, after]] of Object.entries(RETYPED))
   test(`${title}, unless the user has edited the old one`, async (t) => {
     using machine = new Machine(before)
-    const job = await machine.run([{ ...after, 'swarm-deleted.txt': 'state/done\n' }])
+    const job = await machine.run([{ ...after, 'swarm-deleted.txt': 'state\nstate/done\n' }])
     await job.apply({ confirm: async () => false })
     t.like(readTree(machine.project), before)
     for (const _ of ['once', 'again']) t.deepEqual(reasons(machine, await job.apply()), {})

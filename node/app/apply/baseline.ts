@@ -48,7 +48,7 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
     const stamp = stampOf(info)
     const known = earlier.get(path)
     if (known?.stamp === stamp) baseline.set(path, known)
-    else if (info.size > MAX_READ_BYTES || large.some((dataset) => isWithin(path, dataset)))
+    else if (!info.isDirectory() && (info.size > MAX_READ_BYTES || large.some((dataset) => isWithin(path, dataset))))
       baseline.set(path, { stamp })
     else {
       const version = await versionOf(path, info).catch(() => undefined)

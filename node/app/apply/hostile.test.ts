@@ -94,11 +94,9 @@ test('a hostile result changes nothing outside what is allowed, and can be undon
       const after = disk()
       const changed = Object.keys({ ...before, ...after }).filter((path) => before[path] !== after[path])
       changes += changed.length
-      const mayBeGone = (path: string): boolean =>
-        deleted.includes(path) || Object.keys(after).some((other) => other.startsWith(`${path}/`))
       const forbidden = changed.filter((path) =>
         after[path] === undefined
-          ? !(isYes && path.startsWith('home/project/') && mayBeGone(path) && isAllowed(path, '', true))
+          ? !(isYes && path.startsWith('home/project/') && deleted.includes(path) && isAllowed(path, '', true))
           : !isAllowed(path, after[path], isYes)
       )
       if (forbidden.length > 0) throw new Error(`changed: ${JSON.stringify(forbidden)}`)

@@ -97,12 +97,12 @@ export interface Decision extends Returned {
 
 /** Returns one decision for each path. One that becomes or stops being a directory has its deletion first. */
 export function planApply(facts: Facts): Decision[] {
-  const retyped = retypedEntries(facts)
+  const retyped = retypedPaths(facts.returned)
   if (retyped.size === 0) return decideEach(facts)
   const retypedAt = (path: string): string | undefined => [...parentsOf(path), path].find((step) => retyped.has(step))
   const isInTheWay = (file: Returned): boolean => isDeletion(file) && retypedAt(file.path) !== undefined
   const plan = [
-    ...decideEach({ ...facts, returned: [...retyped.values(), ...facts.returned.filter(isInTheWay)] }),
+    ...decideEach({ ...facts, returned: facts.returned.filter(isInTheWay) }),
     ...decideEach({
       ...facts,
       local: new Map([...facts.local].filter(([path]) => retypedAt(path) === undefined)),
@@ -121,19 +121,15 @@ export function planApply(facts: Facts): Decision[] {
   })
 }
 
-/** The deletion of each uploaded file that the job has replaced with a directory, or the reverse. */
-function retypedEntries({ returned, local }: Facts): Map<string, Returned> {
-  const deletions = new Map<string, Returned>()
-  const add = (path: string, type: EntryType): void => {
-    const entry = local.get(path)
-    if (entry?.type === type && entry.sentVersion !== undefined)
-      deletions.set(path, { path, from: '', type, version: '', mode: 0, mtimeMs: 0 })
-  }
+/** Where the job has replaced a file with a directory, or the reverse. */
+function retypedPaths(returned: readonly Returned[]): Set<string> {
+  const deletions = returned.filter(isDeletion)
+  if (deletions.length === 0) return new Set()
   const entries = returned.filter((file) => !isDeletion(file))
-  for (const { path, type } of entries) add(path, type === 'folder' ? 'file' : 'folder')
-  for (const folder of new Set(entries.map(({ path }) => dirname(path))))
-    for (const path of [...parentsOf(folder), folder]) add(path, 'file')
-  return deletions
+  const files = new Set(entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path)))
+  const folders = new Set(entries.map(({ path, type }) => (type === 'folder' ? path : dirname(path))))
+  for (const folder of folders) folders.add(dirname(folder))
+  return new Set(deletions.flatMap(({ path, type }) => ((type === 'folder' ? files : folders).has(path) ? path : [])))
 }
 
 function decideEach(facts: Facts): Decision[] {

@@ -130,7 +130,11 @@ async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Ba
   return (await readDeleted(folder)).flatMap((name) => {
     const path = resolve(workingDir, name)
     const info = baseline.has(path) && !hasLinkAbove(path) ? statOf(path) : undefined
-    return info === undefined ? [] : { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
+    // An earlier apply has already changed its type.
+    const isRetyped = info?.isDirectory() !== (baseline.get(path)?.version === 'folder')
+    return info === undefined || isRetyped
+      ? []
+      : { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
   })
 }
 

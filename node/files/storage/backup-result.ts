@@ -71,7 +71,14 @@ export async function unpackBackup(
     const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
     const doubt = torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
     const reason = `these files are ${backup}${filled}${doubt}`
-    return { ...row, folder, sizeBytes, missing: false, reason, ...(doubt === '' && { isBackup: true }) }
+    return {
+      ...row,
+      folder,
+      sizeBytes,
+      missing: false,
+      reason,
+      ...(doubt === '' && filled === '' && { isBackup: true })
+    }
   } catch (error) {
     return { ...row, missing: true, reason: `its backup cannot be restored: ${(error as Error).message}` }
   }

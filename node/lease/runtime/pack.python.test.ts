@@ -216,7 +216,7 @@ write(work + "/replaced", "a file now")`
   const { dest } = await outputOf(t, script)
   const parents = [1, 2, 3].map((depth) => Array(depth).fill('x'.repeat(250)).join('/'))
   const many = Array.from({ length: 1500 }, (_, n) => `many/${n}`)
-  const expected = [...awkward, ...parents, 'Mu\udcf1oz', 'replaced/a', 'many', ...many]
+  const expected = [...awkward, ...parents, 'Mu\udcf1oz', 'replaced', 'replaced/a', 'many', ...many]
   t.deepEqual((await readDeleted(dest)).sort(), expected.sort())
   t.notRegex(await summarizeLeftBehind(dest), /many\//)
 })

@@ -86,16 +86,20 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
 
 
 def deleted(work=WORK, sent=SENT, is_complete=False):
-    """Yields the uploaded paths that are gone. A folder stands for everything in it, unless `is_complete`."""
+    """Yields the uploaded paths that are gone. A folder stands for everything in it, unless `is_complete`.
+
+    A complete list also has each file that has become a folder, and the reverse.
+    """
     folders = [""]
     shared = volumes.shared_points()
     while folders:
         folder = folders.pop()
         # One listing is much faster than an `lstat` of each file through the overlay.
         place = os.path.join(work, folder)
-        present = set(os.listdir(place) if os.access(place, os.R_OK) else ())
+        listing = os.scandir(place) if os.access(place, os.R_OK) else ()
+        files = {each.name for each in listing if not each.is_dir(follow_symlinks=False)}
         for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
-            if entry.name in present and not entry.is_dir(follow_symlinks=False):
+            if entry.name in files and not entry.is_dir(follow_symlinks=False):
                 continue
             if shared and os.path.join(place, entry.name) in shared:
                 continue
@@ -103,6 +107,8 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
             if now is None:
                 if prepared.mark_of(os.path.join(work, folder, entry.name)) == []:
                     continue
+                yield folder + entry.name
+            elif is_complete and stat.S_ISDIR(now.st_mode) != entry.is_dir(follow_symlinks=False):
                 yield folder + entry.name
             if not entry.is_dir(follow_symlinks=False):
                 continue

@@ -105,7 +105,7 @@ class Places:
 
     def scan(self) -> Scan:
         """Raises FileNotFoundError if the program deletes an uploaded directory meanwhile."""
-        deleted = changes.deleted(self._work, self._sent) if os.path.isdir(self._sent) else []
+        deleted = changes.deleted(self._work, self._sent, is_complete=True) if os.path.isdir(self._sent) else []
         skipped: dict[str, os.stat_result] = {}
         written = dict(self._written(skipped))
         twins = _twins({**skipped, **written})
