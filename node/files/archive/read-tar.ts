@@ -87,18 +87,71 @@ async function* limitBytes(source: AsyncIterable<Buffer>, maxBytes: number): Asy
   if (total < END_BYTES) throw invalidArchiveError('it is empty')
 }
 
-/** Splits a stream into entries. */
-class TarStream {
+/** Cuts a stream into stretches. */
+export class ByteReader {
   readonly #source: AsyncGenerator<Buffer>
   /** The current chunk, and the read offset within it. */
   #chunk: Buffer = Buffer.alloc(0)
   #offset = 0
   #chunkStart = 0
+
+  constructor(source: AsyncGenerator<Buffer>) {
+    this.#source = source
+  }
+
+  get position(): number {
+    return this.#chunkStart + this.#offset
+  }
+
+  /**
+   * Returns the next bytes synchronously if all are buffered. This is the common case for small files, where each
+   * `await` is costly.
+   */
+  readBuffered(length: number): Buffer | undefined {
+    if (this.#offset + length > this.#chunk.length) return undefined
+    this.#offset += length
+    return this.#chunk.subarray(this.#offset - length, this.#offset)
+  }
+
+  /** The next bytes, at least one and at most `max`. Undefined at the end. */
+  async readUpTo(max: number): Promise<Buffer | undefined> {
+    while (this.#offset === this.#chunk.length) {
+      const { value, done } = await this.#source.next()
+      if (done === true) return undefined
+      this.#chunkStart += this.#chunk.length
+      this.#chunk = value
+      this.#offset = 0
+    }
+    return this.readBuffered(Math.min(max, this.#chunk.length - this.#offset))
+  }
+
+  /** The next bytes, fewer only at the end. */
+  async *take(length: number): AsyncGenerator<Buffer> {
+    for (let left = length; left > 0; ) {
+      const part = await this.readUpTo(left)
+      if (part === undefined) return
+      left -= part.length
+      yield part
+    }
+  }
+
+  async read(length: number): Promise<Buffer> {
+    return Buffer.concat(await Array.fromAsync(this.take(length)))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#source.return(undefined)
+  }
+}
+
+/** Splits a stream into entries. */
+class TarStream {
+  readonly #bytes: ByteReader
   /** The unread bytes of the current entry's content and of its zero padding. */
   #remaining = { content: 0, padding: 0 }
 
   constructor(source: AsyncGenerator<Buffer>) {
-    this.#source = source
+    this.#bytes = new ByteReader(source)
   }
 
   /** The next entry, or undefined after the last one. */
@@ -106,8 +159,9 @@ class TarStream {
     const overrides: TarOverrides = {}
     for (let zeroBlocks = 0; zeroBlocks < 2; ) {
       if (!this.#skipBuffered()) await this.#skipRest()
-      const block = this.#readBuffered(BLOCK_BYTES) ?? (await this.#readExactly(BLOCK_BYTES))
-      if (block === undefined) return undefined
+      const block = this.#bytes.readBuffered(BLOCK_BYTES) ?? (await this.#bytes.read(BLOCK_BYTES))
+      if (block.length === 0) return undefined
+      if (block.length < BLOCK_BYTES) throw invalidArchiveError('it ends in the middle of a header')
       if (block.every((byte) => byte === 0)) {
         zeroBlocks += 1
         continue
@@ -122,7 +176,7 @@ class TarStream {
       const entry = readHeader(block, overrides)
       if (entry === undefined) throw invalidArchiveError('an extended header is not valid')
       this.#begin(entry.sizeBytes)
-      return Object.assign(entry, { content: () => this.#content(), contentOffset: this.#chunkStart + this.#offset })
+      return Object.assign(entry, { content: () => this.#content(), contentOffset: this.#bytes.position })
     }
     return undefined
   }
@@ -132,7 +186,7 @@ class TarStream {
     let kept: Buffer = Buffer.alloc(0)
     // Drain the rest, so that the size limit covers it and truncation is detected.
     for (;;) {
-      const part = await this.#readUpTo(Number.MAX_SAFE_INTEGER)
+      const part = await this.#bytes.readUpTo(Number.MAX_SAFE_INTEGER)
       if (part === undefined) return kept
       if (kept.length < MAX_TRAILER_BYTES) kept = Buffer.concat([kept, part]).subarray(0, MAX_TRAILER_BYTES)
     }
@@ -142,7 +196,7 @@ class TarStream {
   async #overridesOf({ flag, sizeBytes }: TarHeader): Promise<TarOverrides> {
     if (sizeBytes > MAX_META_BYTES) throw invalidArchiveError(`an extended header of ${sizeBytes} bytes`)
     this.#begin(sizeBytes)
-    const content = this.#readBuffered(sizeBytes) ?? Buffer.concat(await Array.fromAsync(this.#content()))
+    const content = this.#bytes.readBuffered(sizeBytes) ?? Buffer.concat(await Array.fromAsync(this.#content()))
     this.#remaining.content = 0
     const fields = readOverrides(flag, content)
     if (fields === undefined) throw invalidArchiveError('an extended header is not valid')
@@ -155,63 +209,26 @@ class TarStream {
 
   async *#content(): AsyncGenerator<Buffer> {
     while (this.#remaining.content > 0) {
-      const part = await this.#readUpTo(this.#remaining.content)
+      const part = await this.#bytes.readUpTo(this.#remaining.content)
       if (part === undefined) throw invalidArchiveError('it ends in the middle of a file')
       this.#remaining.content -= part.length
       yield part
     }
   }
 
-  /**
-   * Returns the next bytes synchronously if all are buffered. This is the common case for small files, where each
-   * `await` is costly.
-   */
-  #readBuffered(length: number): Buffer | undefined {
-    if (this.#offset + length > this.#chunk.length) return undefined
-    this.#offset += length
-    return this.#chunk.subarray(this.#offset - length, this.#offset)
-  }
-
   /** Skips the rest of the current entry if all of it is buffered. */
   #skipBuffered(): boolean {
-    const end = this.#offset + this.#remaining.content + this.#remaining.padding
-    if (end > this.#chunk.length) return false
-    this.#offset = end
+    if (this.#bytes.readBuffered(this.#remaining.content + this.#remaining.padding) === undefined) return false
     this.#begin(0)
     return true
   }
 
   async #skipRest(): Promise<void> {
     for (let remainingBytes = this.#remaining.content + this.#remaining.padding; remainingBytes > 0; ) {
-      const part = await this.#readUpTo(remainingBytes)
+      const part = await this.#bytes.readUpTo(remainingBytes)
       if (part === undefined) throw invalidArchiveError('it ends in the middle of a file')
       remainingBytes -= part.length
     }
     this.#begin(0)
-  }
-
-  /** The next bytes, at least one and at most `max`. Undefined at the end. */
-  async #readUpTo(max: number): Promise<Buffer | undefined> {
-    while (this.#offset === this.#chunk.length) {
-      const { value, done } = await this.#source.next()
-      if (done === true) return undefined
-      this.#chunkStart += this.#chunk.length
-      this.#chunk = value
-      this.#offset = 0
-    }
-    return this.#readBuffered(Math.min(max, this.#chunk.length - this.#offset))
-  }
-
-  async #readExactly(length: number): Promise<Buffer | undefined> {
-    const first = await this.#readUpTo(length)
-    if (first === undefined || first.length === length) return first
-    const parts = [first]
-    for (let remainingBytes = length - first.length; remainingBytes > 0; ) {
-      const part = await this.#readUpTo(remainingBytes)
-      if (part === undefined) throw invalidArchiveError('it ends in the middle of a header')
-      parts.push(part)
-      remainingBytes -= part.length
-    }
-    return Buffer.concat(parts)
   }
 }

@@ -159,6 +159,9 @@ export function partsOf(objects: BackupObjects, { key, parts = [] }: SavedFile):
 
 async function* contentOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
   for (const [key, start, size] of partsOf(objects, file))
-    if (size > 0)
-      yield* createReadStream(await objects.fetch(key), { start, end: start + size - 1, highWaterMark: 1 << 20 })
+    if (size > 0) yield* readRange(await objects.fetch(key), start, size)
+}
+
+export function readRange(file: string, start: number, size: number): AsyncIterable<Buffer> {
+  return createReadStream(file, { start, end: start + size - 1, highWaterMark: 1 << 20 })
 }

@@ -12,30 +12,38 @@ import { rawTar, writeArchive } from '../archive/_tar.ts'
 import { scratch } from '../data/_sets.ts'
 import { attemptOwner, BlobStore } from '../transfer/blobs.ts'
 import { type RemainderRequest, sendJson, StreamReader } from '../transfer/wire.ts'
-import { Remainders, type RemaindersOptions } from './remainder.ts'
+import { Remainders } from './remainder.ts'
 import { StoreRegistry } from './store-registry.ts'
 
 const JOB = 'j-0123456789abcdef'
 const { signal } = new AbortController()
 
-test('a result is rebuilt from the backup, and only its other bytes are downloaded', async (t) => {
+test("a result is rebuilt from the requester's copy, and only its other bytes are downloaded", async (t) => {
   const dir = await scratch(t)
   const level = await openStore({ dir })
   const blobs = new BlobStore(join(dir, 'blobs'), level.blobs)
   await blobs.open(0)
-  const stores = new StoreRegistry(join(dir, 'saved'), clock)
-  const store = await stores.acquire(JOB, { requester: 'me', retentionMs: 1e9 })
-  const put = async (key: string, bytes: Buffer): Promise<{ key: string }> => {
-    const { sha256, sizeBytes } = await store.receive(Readable.from([bytes]), 1e8)
-    await store.apply({ op: 'put', entry: { key, sha256, sizeBytes, at: 1 } })
+  const theirs = new StoreRegistry(join(dir, 'theirs'), clock)
+  const mine = new StoreRegistry(join(dir, 'mine'), clock)
+  /** The requester's copy ends at the time 1. */
+  const put = async (key: string, bytes: Buffer, at = 1): Promise<{ key: string }> => {
+    for (const stores of at > 1 ? [theirs] : [theirs, mine]) {
+      const store = await stores.acquire(JOB, { requester: 'me', retentionMs: 1e9 })
+      const { sha256, sizeBytes } = await store.receive(Readable.from([bytes]), 1e8)
+      await store.apply({ op: 'put', entry: { key, sha256, sizeBytes, at } })
+      await stores.release(JOB)
+    }
     return { key }
   }
   const saved = { kept: randomBytes(1e6), grown: randomBytes(1e6), changed: randomBytes(1e6) }
   const files: Record<string, object> = {}
   for (const [name, bytes] of Object.entries(saved)) files[`work/${name}`] = await put(`files/${name}`, bytes)
-  await put('index/1/0', Buffer.from(JSON.stringify({ files })))
+  const uncopied = randomBytes(5e5)
+  files['work/uncopied'] = await put('files/uncopied', uncopied, 2)
+  await put('index/1/0', Buffer.from(JSON.stringify({ files })), 2)
   const tar = rawTar([
     { path: 'kept', content: saved.kept },
+    { path: 'uncopied', content: uncopied },
     { path: 'changed', content: Buffer.concat([saved.changed.subarray(0, -5), Buffer.from('other')]) },
     { path: 'grown', content: Buffer.concat([saved.grown, Buffer.from('more')]) }
   ])
@@ -45,18 +53,17 @@ test('a result is rebuilt from the backup, and only its other bytes are download
     const [near, far] = await streamPair()
     void new StreamReader(far)
       .json()
-      .then(async (request) => await sendJson(far, await remainders.offer(request as RemainderRequest, signal)))
+      .then(async (request) => await sendJson(far, await remaindersOf(theirs).offer(request as RemainderRequest, signal)))
     return near
   }
-  const options = { self: 'me', network: { openStream }, clock, blobs, saved: { stores, maxBytes: 1e8 } }
-  const remainders: Remainders = new Remainders(options as unknown as RemaindersOptions)
+  const remaindersOf = (stores: StoreRegistry): Remainders =>
+    new Remainders({ self: 'me', network: { openStream }, clock, blobs, saved: { stores } })
   const download = async ({ sha256, sizeBytes }: Blob): Promise<string> => {
-    t.is(Math.round(sizeBytes / 1e5), 10)
+    t.is(Math.round(sizeBytes / 1e5), 15)
     return blobs.path(sha256)
   }
   const request = { job: JOB, attempt: 1, ...archive, holder: 'anna', maxStreamBytes: 1e8, download, signal }
-  const rebuilt = await remainders.rebuild(request, async (file) => zstdDecompressSync(readFileSync(file)))
+  const rebuilt = await remaindersOf(mine).rebuild(request, async (file) => zstdDecompressSync(readFileSync(file)))
   t.true(rebuilt?.equals(tar))
-  await stores.release(JOB)
   await level.close()
 })
