@@ -12,7 +12,7 @@ import type { Effect } from '../../../protocol/effects.ts'
 import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import { isTransient } from './errors.ts'
-import type { JobRecord, LogPart } from './job-files.ts'
+import type { JobRecord, LogPart, UnpackedOutput } from './job-files.ts'
 import { MissingLines } from '../logs/log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
@@ -189,10 +189,7 @@ export class Collector {
       record.comparison &&
       (await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error)))
     const current = files.get(job) ?? record
-    // A restored backup stays until the provider's own files are here. It may be back without them.
-    const backups = current.unpacked.filter(
-      (backup) => backup.sha256 === '' && !unpacked.some((row) => isSameOutput(row, backup) && !row.missing)
-    )
+    const backups = backupsToKeep(current.unpacked, unpacked, this.#options.hasSucceeded?.(job) === true)
     const rows = [...backups, ...unpacked.filter((row) => !backups.some((backup) => isSameOutput(row, backup)))]
     await files.save({ ...current, unpacked: rows, unshared: unshared ?? undefined })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
@@ -295,6 +292,24 @@ export class Collector {
   stop(): void {
     this.#stopping.abort()
   }
+}
+
+/**
+ * A restored backup stays until the provider's own files are here. It may be back without them. A program that has
+ * not succeeded can only resume from the files of one moment, so all its backups stay while one does.
+ */
+function backupsToKeep(rows: UnpackedOutput[], fetched: UnpackedOutput[], hasSucceeded: boolean): UnpackedOutput[] {
+  const backups = rows.filter(({ sha256 }) => sha256 === '')
+  const newerOf = (backup: Provider): UnpackedOutput | undefined =>
+    fetched.find((row) => isSameOutput(row, backup) && !row.missing)
+  const allStay = !hasSucceeded && backups.some((backup) => !backup.missing && newerOf(backup) === undefined)
+  return backups.flatMap((backup) => {
+    const newer = newerOf(backup)
+    if (newer === undefined) return backup
+    if (!allStay || backup.missing) return []
+    const hint = `; its newer files are in ${newer.folder}`
+    return { ...backup, reason: backup.reason.replace(hint, '') + hint }
+  })
 }
 
 function isSameOutput(a: Provider, b: Provider): boolean {

@@ -39,7 +39,7 @@ export const resultOwner = (job: JobId): string => `${job}/result`
 export const isResultOwner = (owner: string): boolean => owner.endsWith('/result')
 
 /** See `storage/remainder.ts`. */
-export interface RebuildOptions extends Omit<RemainderRequest, 'kind'> {
+export interface RebuildOptions extends Omit<RemainderRequest, 'kind' | 'copiedAt'> {
   holder: PeerId
   /** The size of the archive, and the limit for its stream. */
   sizeBytes: number
@@ -160,7 +160,7 @@ export class OutputFetcher {
     if (holder === undefined || blobs.sizeOf(output.blob.sha256, resultOwner(job)) !== undefined) return undefined
     await using downloads = new AsyncDisposableStack()
     const download = async (blob: Blob): Promise<string> => {
-      downloads.defer(async () => await blobs.release(blob.sha256, resultOwner(job)))
+      downloads.defer(async () => await blobs.release(blob.sha256, resultOwner(job)).catch(() => {}))
       const file = await this.#download(effect, { ...output, blob }, [holder], signal)
       emit({ event: 'result:remainder', job, attempt, name: output.name, sizeBytes: blob.sizeBytes })
       return file
@@ -217,10 +217,11 @@ export class OutputFetcher {
   async #saveUnpacked(record: JobRecord, row: UnpackedOutput): Promise<void> {
     const { files } = this.#options
     const current = files.get(record.job) ?? record
-    await files.save({
-      ...current,
-      unpacked: [...current.unpacked.filter(({ peer, name }) => peer !== row.peer || name !== row.name), row]
-    })
+    const isOwn = ({ peer, name }: UnpackedOutput): boolean => peer === row.peer && name === row.name
+    // The collector replaces the backups of all members at once.
+    if (current.unpacked.some((each) => isOwn(each) && each.sha256 === '' && !each.missing))
+      return await files.save({ ...current, setAside: [...(current.setAside ?? []), row] })
+    await files.save({ ...current, unpacked: [...current.unpacked.filter((each) => !isOwn(each)), row] })
   }
 }
 

@@ -436,3 +436,43 @@ test('the log of a job without a result is copied, and a late result adds no sec
   t.deepEqual(await readdir(output), ['log.txt'])
   t.is(await readFile(join(output, 'log.txt'), 'utf8'), 'step 1\n')
 })
+
+test('the backups of one moment stay until every member has returned its own files', async (t) => {
+  const { parts, reported, files, dir, offer } = await setUp(t)
+  const members = ['a', 'b', 'c'].map((name) => ({ peer: name, name }))
+  const outputs = await Promise.all(
+    members.map(async (member) => {
+      const archive = writeArchive(join(dir, member.name), rawTar([{ path: member.name, content: 'newer' }]))
+      return { ...member, blob: offer(await readFile(archive)) }
+    })
+  )
+  const unpacked = members.map((member) => ({ ...member, folder: 'backup', sha256: '', sizeBytes: 1, missing: false, reason: 'old' }))
+  const none = { sha256: '', sizeBytes: 0 }
+  await files.create({ job: JOB, output: join(dir, 'out'), archive: none, files: 1, logAttempt: 1, unpacked }, {})
+  const collector = new Collector(parts)
+  const foldersWith = async (returned: number): Promise<string[] | undefined> => {
+    const report = reported()
+    const fetched = outputs.slice(0, returned)
+    collector.fetch({ type: 'fetchResult', job: JOB, attempt: 1, log: none, holders: [], outputs: fetched })
+    await report
+    return files.get(JOB)?.unpacked.map(({ folder }) => basename(folder))
+  }
+  for (const returned of [1, 2]) t.deepEqual(await foldersWith(returned), ['backup', 'backup', 'backup'])
+  t.is(files.get(JOB)?.unpacked[0]?.reason, `old; its newer files are in ${join(dir, 'out', 'a')}`)
+  t.deepEqual(await foldersWith(3), ['a', 'b', 'c'])
+})
+
+test('a result is downloaded whole if it cannot be rebuilt from the backup', async (t) => {
+  const { parts, reported, files, dir, offer } = await setUp(t)
+  const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'model.pt', content: 'w' }]))))
+  await files.create({ job: JOB, output: join(dir, 'out'), archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
+  const report = reported()
+  const outputs = [{ peer: 'b', name: 'b', blob }]
+  new Collector({
+    ...parts,
+    rolesOf: () => ({ holder: 'b', lead: 'b' }),
+    remainders: { rebuild: async ({ download }) => (await download({ sha256: 'f'.repeat(64), sizeBytes: 1 })) as never }
+  }).fetch({ type: 'fetchResult', job: JOB, attempt: 1, log: { sha256: '', sizeBytes: 0 }, holders: [], outputs })
+  t.like(await report, { missing: [], isFinal: true })
+  t.is(await readFile(join(dir, 'out', 'b', 'model.pt'), 'utf8'), 'w')
+})
