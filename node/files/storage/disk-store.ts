@@ -54,6 +54,7 @@ export class DiskStore {
   readonly #pending = new Set<Promise<unknown>>()
   #version: StorageVersion = { attempt: 0, seq: 0 }
   #bytes = 0
+  #refusal = storageClosed
   /** Space reserved for uploads in progress. */
   #reservedBytes = 0
   readonly #changeQueue = new Queue()
@@ -189,8 +190,14 @@ export class DiskStore {
     await this.#fileQueue.idle()
   }
 
+  /** Closes a store that is about to be deleted from a full disk. */
+  async giveWay(): Promise<void> {
+    this.#refusal = () => new JobApiRefusal(507, 'the disk of this provider was full, so it takes no more backups')
+    await this.close()
+  }
+
   #track<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#closing.signal.aborted) return Promise.reject(storageClosed())
+    if (this.#closing.signal.aborted) return Promise.reject(this.#refusal())
     const running = work()
     this.#pending.add(running)
     const onEnd = (): void => void this.#pending.delete(running)

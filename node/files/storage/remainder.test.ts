@@ -53,7 +53,9 @@ test("a result is rebuilt from the requester's copy, and only its other bytes ar
     const [near, far] = await streamPair()
     void new StreamReader(far)
       .json()
-      .then(async (request) => await sendJson(far, await remaindersOf(theirs).offer(request as RemainderRequest, signal)))
+      .then(
+        async (request) => await sendJson(far, await remaindersOf(theirs).offer(request as RemainderRequest, signal))
+      )
     return near
   }
   const remaindersOf = (stores: StoreRegistry): Remainders =>

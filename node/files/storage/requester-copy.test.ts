@@ -82,8 +82,9 @@ async function readAll(path: string): Promise<Buffer> {
 }
 
 test('the storage of a job on one provider is copied at each report, and the copy is deleted when the job ends', async (t) => {
-  const { events, copies, copy, kept } = await setUp(t)
+  const { events, stores, copies, copy, kept } = await setUp(t)
   await copy('one')
+  t.like(await stores.note(JOB), { kind: 'copy' })
   await copy('two')
   t.deepEqual(await kept(), { version: { attempt: 0, seq: 2 }, text: 'two' })
   events.emit({ event: 'job:ended', job: JOB })

@@ -45,8 +45,8 @@ export interface RequesterCopiesOptions {
   defaultBackup?: (
     job: JobId
   ) => { afterMs: number; hasRoom: (newBytes: number, bytes: number) => Promise<boolean> } | undefined
-  /** Runs when a job has ended, after its last copy and before that copy is deleted. */
-  onEnded?: (job: JobId) => Promise<void>
+  /** Runs when a job has ended, after its last copy and and resolves with whether that copy may be deleted. */
+  onEnded?: (job: JobId) => Promise<boolean>
   /** The interval of periodic copies. @default 60000 */
   copyEveryMs?: number
   /** A long poll, which replaces the periodic requests while the storage does not change. */
@@ -96,6 +96,24 @@ export class RequesterCopies {
   /** Resolves once all started copies and `onEnded` have finished. */
   async settled(job: JobId): Promise<void> {
     await this.#queue.run(job, async () => {})
+  }
+
+  /** Like `settled`, for a job that has ended. If its copy had to be kept, `onEnded` runs again. */
+  async finish(job: JobId): Promise<void> {
+    const retry = async (): Promise<void> => {
+      if (await this.#hasCopy(job)) await this.#useLastCopy(job, true)
+    }
+    await this.#queue.run(job, retry).catch(() => {})
+  }
+
+  async #hasCopy(job: JobId): Promise<boolean> {
+    return (await this.#options.storages.stores.note(job))?.kind !== undefined
+  }
+
+  /** @param wasCopied false if this node has made no copy since it started */
+  async #useLastCopy(job: JobId, wasCopied: boolean): Promise<void> {
+    const { onEnded, storages } = this.#options
+    if ((await onEnded?.(job)) !== false && (wasCopied || (await this.#hasCopy(job)))) await storages.stores.forget(job)
   }
 
   #onEvent(event: LogEvent): void {
@@ -171,9 +189,8 @@ export class RequesterCopies {
   #onEnded(job: JobId): void {
     this.#pollings.get(job)?.abort()
     this.#pollings.delete(job)
-    this.#queue.run(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
-    if (!this.#jobs.delete(job)) return
-    this.#queue.run(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
+    const wasCopied = this.#jobs.delete(job)
+    this.#queue.run(job, async () => await this.#useLastCopy(job, wasCopied)).catch(() => {})
   }
 
   #onProgress(job: JobId, event: LogEvent): void {
@@ -228,7 +245,7 @@ export class RequesterCopies {
     if (isUnchanged || index.entries.length === 0) state.idleVersion = index.version
     if (isUnchanged && this.#isFresh(state)) return 'all'
     if (!isUnchanged && index.entries.length === 0) return 'nothing'
-    const store = await storages.stores.acquire(job, { requester: self, retentionMs: RETENTION_MS })
+    const store = await storages.stores.acquire(job, { requester: self, retentionMs: RETENTION_MS, kind: 'copy' })
     const isUpToDate = (): boolean =>
       compareVersions(store.version, index.version) === 0 && store.missing().length === 0
     const markComplete = (): 'all' => {

@@ -125,3 +125,18 @@ test('a ticket is valid for one peer, job and attempt', async (t) => {
   }
   t.is(service.copied(JOB), undefined, "a member's request is not the requester's copy")
 })
+
+test("a delivered result takes only another requester's default backup with it", async (t) => {
+  const { service } = await open(t)
+  for (const [requester, kind, stays] of [
+    ['anna', 'default', false],
+    ['anna', undefined, true],
+    ['me', 'default', true]
+  ] as const) {
+    const job = `${requester}-${kind}`
+    await save(await service.stores.acquire(job, { requester, retentionMs: 1e9, kind }), 'a')
+    await service.stores.release(job)
+    await service.forgetDefault(job)
+    t.is((await service.stores.note(job)) !== undefined, stays, job)
+  }
+})

@@ -219,6 +219,12 @@ export class StorageService implements StorageAccess {
     this.#copyStatusByJob.delete(job)
   }
 
+  /** Deletes a default backup whose result has been delivered. This node's own jobs may still have to restore theirs. */
+  async forgetDefault(job: JobId): Promise<void> {
+    const note = await this.stores.note(job)
+    if (note?.kind === 'default' && note.requester !== this.#options.self) await this.stores.forget(job)
+  }
+
   stop(): void {
     clearInterval(this.#timer)
   }

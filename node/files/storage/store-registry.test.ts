@@ -105,3 +105,32 @@ test('a store is erased only for its requester, and only after its last user has
   await stores.release('empty')
   t.deepEqual(await readdir(dir), [])
 })
+
+test("the requester's copies do not evict each other, and expire like any store", async (t) => {
+  const { dir, time, stores } = await registryOf(t)
+  for (const job of ['j-1', 'j-2', 'j-3']) {
+    time.wallMs += 10
+    await put(await stores.acquire(job, { ...ABOUT, kind: 'copy' }), job)
+    await stores.release(job)
+    await stores.withStore(job, async () => {})
+  }
+  t.deepEqual((await readdir(dir)).sort(), ['j-1', 'j-2', 'j-3'])
+  time.wallMs += 5001
+  await stores.sweep()
+  t.deepEqual(await readdir(dir), [])
+})
+
+test('only default backups give way on a full disk, and one that is in use takes no more', async (t) => {
+  const { dir, stores } = await registryOf(t)
+  const running = await stores.acquire('running', { ...ABOUT, kind: 'default' })
+  await put(running, 'a')
+  for (const kind of ['default', 'copy', undefined] as const) {
+    await put(await stores.acquire(kind ?? 'restartable', { ...ABOUT, kind }), 'a')
+    await stores.release(kind ?? 'restartable')
+  }
+  t.deepEqual([await stores.makeRoom(), await stores.makeRoom()], [true, false])
+  await t.throwsAsync(put(running, 'b'), { message: /disk of this provider was full/ })
+  t.is(await stores.withStore('running', async () => 'served'), undefined)
+  await stores.release('running')
+  t.deepEqual((await readdir(dir)).sort(), ['copy', 'restartable'])
+})

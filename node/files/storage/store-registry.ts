@@ -17,6 +17,11 @@ import { makeFolder } from '../../core/disk/folder.ts'
 export interface StoreMetadata {
   requester: PeerId
   retentionMs: number
+  /**
+   * `copy` is a requester's copy, which may be all that is left of its job, so no other store evicts it. `default` is
+   * a provider's default backup, which gives way to anything.
+   */
+  kind?: 'copy' | 'default' | undefined
   /** When a lease last had it open, in epoch ms. */
   usedAt: number
   /** The size when it was closed. Absent while it is open, or if it was not recorded. */
@@ -103,6 +108,19 @@ export class StoreRegistry {
     })
   }
 
+  /** Deletes the default backups, also those of running jobs, which take no more. Resolves with whether it found any. */
+  async makeRoom(): Promise<boolean> {
+    const evict = async (job: JobId): Promise<boolean> => {
+      if ((await this.note(job))?.kind !== 'default') return false
+      await this.#openStores.get(job)?.store.giveWay()
+      await rm(join(this.#dir, job), { recursive: true, force: true })
+      return true
+    }
+    const jobs = await readdir(this.#dir).catch(() => [])
+    const evictions = jobs.map(async (job) => await this.#queues.run(job, () => evict(job)).catch(() => false))
+    return (await Promise.all(evictions)).includes(true)
+  }
+
   /** Deletes closed stores that are past their retention time, or that exceed the total size limit. */
   async sweep(): Promise<void> {
     const { maxBytes, retentionMs } = this.#limits
@@ -113,6 +131,7 @@ export class StoreRegistry {
     for (const { job, note } of notes.sort((a, b) => (b.note?.usedAt ?? 0) - (a.note?.usedAt ?? 0))) {
       const age = this.#clock.wallMs() - (note?.usedAt ?? 0)
       const isExpired = note === undefined || age > Math.min(note.retentionMs, retentionMs)
+      if (!isExpired && note.kind === 'copy') continue
       if (!isExpired) remainingBytes -= note.bytes ?? 0
       if (!isExpired && remainingBytes >= 0) continue
       const removing = this.#queues.run(job, async () => {
@@ -153,8 +172,8 @@ export class StoreRegistry {
     return await DiskStore.open(join(this.#dir, job))
   }
 
-  async #writeMetadata(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreMetadata): Promise<void> {
-    const note = JSON.stringify({ requester, retentionMs, usedAt, bytes })
+  async #writeMetadata(job: JobId, { requester, retentionMs, kind, usedAt, bytes }: StoreMetadata): Promise<void> {
+    const note = JSON.stringify({ requester, retentionMs, kind, usedAt, bytes })
     await replaceFile(join(this.#dir, job, 'note.json'), note)
   }
 }

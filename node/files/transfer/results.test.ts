@@ -446,7 +446,14 @@ test('the backups of one moment stay until every member has returned its own fil
       return { ...member, blob: offer(await readFile(archive)) }
     })
   )
-  const unpacked = members.map((member) => ({ ...member, folder: 'backup', sha256: '', sizeBytes: 1, missing: false, reason: 'old' }))
+  const unpacked = members.map((member) => ({
+    ...member,
+    folder: 'backup',
+    sha256: '',
+    sizeBytes: 1,
+    missing: false,
+    reason: 'old'
+  }))
   const none = { sha256: '', sizeBytes: 0 }
   await files.create({ job: JOB, output: join(dir, 'out'), archive: none, files: 1, logAttempt: 1, unpacked }, {})
   const collector = new Collector(parts)

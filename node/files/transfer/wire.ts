@@ -80,7 +80,13 @@ const REQUEST = z.discriminatedUnion('kind', [
    * The packed result with this digest without what is in `saved`, see `storage/remainder.ts`. `worker` wrote it, and
    * `copiedAt` is the time of the newest entry in the client's copy.
    */
-  z.object({ kind: z.literal('remainder'), ...JOB_FIELDS, sha256: DIGEST, worker: SHORT_TEXT.optional(), copiedAt: z.number() }),
+  z.object({
+    kind: z.literal('remainder'),
+    ...JOB_FIELDS,
+    sha256: DIGEST,
+    worker: SHORT_TEXT.optional(),
+    copiedAt: z.number()
+  }),
   /** A long poll, which is answered when `saved` has another version than `seen`, or after a while. */
   z.object({ kind: z.literal('change'), ...JOB_FIELDS, seen: STORAGE_VERSION }),
   /** A TCP connection to a port inside the lease's network. */

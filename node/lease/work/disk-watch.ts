@@ -49,7 +49,7 @@ export interface DiskWatchOptions {
   privileged: Pick<Privileged, 'diskUsageMib'>
   /** How much the lease's volumes have grown, in MiB. */
   volumesMib?: () => Promise<number>
-  /** Evicts volumes from a full disk. */
+  /** Evicts default backups and volumes from a full disk. */
   makeRoom?: () => Promise<void>
   /** Called once, with a user-facing message. */
   onFull: (error: Error) => void

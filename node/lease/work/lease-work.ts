@@ -221,7 +221,10 @@ export class LeaseWork {
       this.#endGrace()
     }
     const volumesMib = async (): Promise<number> => await this.parts.volumes.grownMib()
-    const makeRoom = async (): Promise<void> => await this.parts.volumes.makeRoom()
+    const makeRoom = async (): Promise<void> => {
+      await this.#options.saved?.stores.makeRoom()
+      await this.parts.volumes.makeRoom()
+    }
     this.#disk = watchDisks({ ...this.#options, logDir, volumesMib, makeRoom, onFull, signal: this.#ended.signal })
     await this.parts.ray.prepare({ workDir, logDir, dataDir: this.parts.data?.folder })
   }

@@ -140,11 +140,13 @@ function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: Peo
 }
 
 /** Dispatches transfer effects: a provider stores results, and a requester downloads them. */
-function dispatchTransferEffect(effect: TransferEffect, { resultHolder, collector }: Exchange): void {
+function dispatchTransferEffect(effect: TransferEffect, { resultHolder, collector, saved }: Exchange): void {
   switch (effect.type) {
     case 'keepOutputs':
       return resultHolder.keep(effect)
     case 'dropOutputs':
+      // After a failure, it expires.
+      saved.forgetDefault(effect.job).catch(() => {})
       return void resultHolder.drop(effect.job, effect.attempt)
     case 'followLogs':
       return void collector.follow(effect)

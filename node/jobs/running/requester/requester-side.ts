@@ -398,7 +398,7 @@ export class RequesterSide {
 
   async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
     const found = await this.#find(job)
-    const outputs = found.record?.unpacked.filter(({ missing }) => !missing) ?? []
+    const outputs = found.record?.unpacked.filter(({ missing, sha256 }) => !missing && sha256 !== '') ?? []
     const mayUseBackup = outputs.length < Math.max(1, found.view.members.length)
     if (found.view.phase === 'ended' && mayUseBackup) {
       // The job's end event triggers the restore of its backup, so wait for both.

@@ -22,6 +22,8 @@ import { owesOutput } from '../../member-view.ts'
 
 /** How often the requester asks for a newer backup. Anything newer is lost with the provider. */
 const COPY_EVERY_MS = 1_000
+/** How `unpackBackup` begins the reason of a failure. */
+const RESTORE_FAILED = 'its backup cannot be restored'
 const DEFAULT_ADVICE = 'with --min-nodes, a job restarts from its backup by itself'
 
 export interface JobBackupsOptions {
@@ -78,9 +80,9 @@ export class JobBackups {
     await this.#copies.stop()
   }
 
-  /** Resolves once the backup of a job that has ended is in its result. */
+  /** Resolves once the backup of a job that has ended is in its result. A restore that has failed is tried again. */
   async settled(id: JobId): Promise<void> {
-    await this.#copies.settled(id)
+    await this.#copies.finish(id)
   }
 
   /** Undefined if the job has no default backup on its current providers. */
@@ -109,32 +111,45 @@ export class JobBackups {
     return bytes <= 2 * saved.maxBytes && newBytes + 2 * bytes <= (await spareBytes(config.dataDir))
   }
 
-  async #onEnded(id: JobId): Promise<void> {
+  /** Resolves with false if the backup is still needed. */
+  async #onEnded(id: JobId): Promise<boolean> {
     const { files, collector, stateOf } = this.#options
     const job = stateOf().requester.jobs[id]
     const gang = job?.gangs[lastStarted(job)]
-    if (job === undefined || gang === undefined) return
+    if (job === undefined || gang === undefined) return job !== undefined
     // A result would have included the log. The backup matters more, so it is restored even if this fails.
     if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
     const members = membersToRestore(job, gang)
     const rowOf = ({ peer }: GangMember): UnpackedOutput | undefined =>
       files.get(id)?.unpacked.find((row) => row.peer === peer)
     const isLost = (member: GangMember): boolean => lacksOutput(job, rowOf(member))
-    for (const member of members.filter(isLost)) await this.#restore(job, gang, member, () => isLost(member))
+    const done: boolean[] = []
+    for (const member of members.filter(isLost)) done.push(await this.#restore(job, gang, member, () => isLost(member)))
     const hasBackup = (member: GangMember): boolean => rowOf(member)?.sha256 === '' && rowOf(member)?.missing === false
-    if (job.outcome?.cause === EndCause.succeeded || !members.some(hasBackup)) return
+    if (job.outcome?.cause === EndCause.succeeded || !members.some(hasBackup)) return done.every(Boolean)
     // A program can only resume from the files of one moment, so the other members' newer ones are set aside.
     for (const member of members.filter((each) => !hasBackup(each))) {
       const own = rowOf(member)
-      if (own?.sizeBytes !== 0 || own.missing) await this.#restore(job, gang, member, () => rowOf(member) === own, true)
+      if (own?.sizeBytes !== 0 || own.missing)
+        done.push(await this.#restore(job, gang, member, () => rowOf(member) === own, true))
     }
+    return done.every(Boolean)
   }
 
-  /** @param isWanted false once the provider has come back, with newer files */
-  async #restore(job: Job, gang: Gang, member: GangMember, isWanted: () => boolean, mayBeEmpty = false): Promise<void> {
+  /**
+   * Resolves with false if it has failed.
+   * @param isWanted false once the provider has come back, with newer files
+   */
+  async #restore(
+    job: Job,
+    gang: Gang,
+    member: GangMember,
+    isWanted: () => boolean,
+    mayBeEmpty = false
+  ): Promise<boolean> {
     const { files, saved, maxBytes } = this.#options
     const before = files.get(job.job)
-    if (before === undefined) return
+    if (before === undefined) return true
     const options = { ...before, members: gang.members, isWorker: member.peer !== gang.driver, mayBeEmpty }
     const row = await saved.stores.withStore(
       job.job,
@@ -142,13 +157,16 @@ export class JobBackups {
     )
     const record = files.get(job.job) ?? before
     const newer = record.unpacked.find(({ peer, missing }) => peer === member.peer && !missing)
-    if (row === undefined || !isWanted() || (row.missing && newer !== undefined)) return
+    if (row === undefined || !isWanted()) return true
+    if (row.missing && newer !== undefined) return false
+    const hasFailed = row.reason.startsWith(RESTORE_FAILED)
+    const text = hasFailed ? `${row.reason}; \`swarm job result ${job.job}\` tries again` : row.reason
     const advice = newer === undefined ? DEFAULT_ADVICE : `its newer files are in ${newer.folder}`
-    const reason =
-      job.spec.needs.minNodes > 0 ? `the job ended before it could restart: ${row.reason}` : `${row.reason}; ${advice}`
+    const reason = job.spec.needs.minNodes > 0 ? `the job ended before it could restart: ${text}` : `${text}; ${advice}`
     const others = record.unpacked.filter(({ peer, name }) => peer !== row.peer || name !== row.name)
     const setAside = newer && { setAside: [...(record.setAside ?? []), newer] }
     await files.save({ ...record, ...setAside, unpacked: [{ ...row, reason }, ...others] })
+    return !hasFailed
   }
 }
 
@@ -164,5 +182,6 @@ function membersToRestore({ spec, result, outcome, awaitsFiles }: Job, gang: Gan
 
 /** An output that this node has refused, as for its size, keeps its row with the reason. */
 function lacksOutput({ awaitsFiles, outcome }: Job, row: UnpackedOutput | undefined): boolean {
-  return row === undefined || (row.missing && (awaitsFiles === true || outcome?.cause === EndCause.driverLost))
+  if (row === undefined) return true
+  return row.missing && (row.sha256 === '' || awaitsFiles === true || outcome?.cause === EndCause.driverLost)
 }

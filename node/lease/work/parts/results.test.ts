@@ -84,3 +84,15 @@ test('without room for a note, the lease itself says why its output is lost, als
     t.is(results.lost, 'ENOSPC: no space left on device, write')
   }
 })
+
+test('default backups give way before the working directory is left out, however long packing took', async (t) => {
+  let hasBackup = true
+  const makeRoom = async (): Promise<boolean> => hasBackup && !(hasBackup = false)
+  const asked: string[] = []
+  const pack = async (withoutWork: string): Promise<void> => {
+    asked.push(withoutWork)
+    if (hasBackup) throw full()
+  }
+  t.is(await resultsWith(pack, { saved: { stores: { makeRoom } } }).results.keepOutput(), OUTPUT)
+  t.deepEqual(asked, ['', ''])
+})

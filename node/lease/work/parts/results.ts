@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
+import type { StoreRegistry } from '../../../files/storage/store-registry.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { outOfMemoryText } from '../../runtime/driver.ts'
 import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
@@ -26,6 +27,7 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   maxOutputBytes: () => number
   resultFolders?: () => ResultFolders | undefined
   reports: LeaseReports
+  saved?: { stores: Pick<StoreRegistry, 'makeRoom'> }
   /**
    * How long to retry on a full disk.
    * @default 30 s
@@ -71,7 +73,7 @@ export class LeaseResults {
   }
 
   async #packOutput(): Promise<Blob | undefined> {
-    const { files, reports, over, roomMs = DISK_FULL_RETRY_MS } = this.#options
+    const { files, reports, saved, over, roomMs = DISK_FULL_RETRY_MS } = this.#options
     const untilMs = performance.now() + roomMs
     let isFirstFailure = true
     // Why the working directory is left out of the output, or '' to include it.
@@ -86,6 +88,7 @@ export class LeaseResults {
         }
         if (isFirstFailure) reports.emit('work:pack-failed', { reason })
         isFirstFailure = false
+        if (isDiskFull(error) && (await saved?.stores.makeRoom()) === true) continue
         if (isDiskFull(error) && performance.now() < untilMs && !over.aborted) {
           await delay(RETRY_INTERVAL_MS, undefined, { signal: over }).catch(() => {})
           continue

@@ -131,9 +131,10 @@ export class LeaseStorage {
     this.#options.storages.forgetCopied?.(this.#options.job)
   }
 
-  #openStore({ requester, retentionMs }: StorageInfo): Promise<DiskStore> {
+  #openStore({ requester, retentionMs, isForRequester }: StorageInfo): Promise<DiskStore> {
     this.#stopping.signal.throwIfAborted()
-    this.#store ??= this.#options.storages.stores.acquire(this.#options.job, { requester, retentionMs })
+    const kind = isForRequester === true ? 'default' : undefined
+    this.#store ??= this.#options.storages.stores.acquire(this.#options.job, { requester, retentionMs, kind })
     return this.#store
   }
 
