@@ -241,7 +241,7 @@ test("a trial's time begins when it gets a provider", async (t) => {
   t.true(Math.max(...trials.map((trial) => trial.placedAt ?? 0)) >= placedAt)
 })
 
-test('a trial whose result is incomplete fails its study, unless that is accepted', async (t) => {
+test('a trial whose result is incomplete fails its study until it is accepted or retried', async (t) => {
   const { node, make, submission } = setUp(t)
   node.hazards.set(`j-${'0'.repeat(16)}`, [
     { code: 'missing-files', kind: 'missing', warning: 'too large', fails: true }
@@ -254,4 +254,9 @@ test('a trial whose result is incomplete fails its study, unless that is accepte
   t.regex(view.trials.find(({ phase }) => phase === 'failed')?.reason ?? '', /too large/)
   const accepted = await studies.begin({ ...submitted, job: { ...submitted.job, acceptLoss: true } })
   t.like(accepted, { state: 'completed', hazards: [{ fails: undefined }] })
+  await studies.begin(submitted)
+  const retried = await until(studies, isOver)
+  t.like(retried, { state: 'completed', hazards: undefined })
+  t.deepEqual(retried.trials.map(({ phase, params }) => [phase, params]), view.trials.map(({ params }) => ['completed', params]))
+  t.is(node.submitted.length, view.trials.length + 1)
 })

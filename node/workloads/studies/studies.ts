@@ -13,6 +13,7 @@ import type { PackedProgram } from '../base/workload-folder.ts'
 import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
+import { failingHazards } from '../../jobs/hazards.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { priceLimitOf } from '../base/reruns/identity.ts'
 import { whyOutdated } from '../base/reruns/outdated.ts'
@@ -193,8 +194,6 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     await currentRun?.leave()
     this.drop(name)
     const previousRun = await this.#createRun(await this.read(name))
-    // Trials without a result are retried if their failures ended the study.
-    const retry = previousRun.end === 'failed'
     try {
       await folder.save(setup, program)
     } catch (error) {
@@ -203,6 +202,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     }
     const run = await this.#createRun(await this.read(name))
     const { state, trials, wanted } = run.view
+    // Trials without a result are retried if their failures ended the study, or would fail it again.
+    const retry = previousRun.end === 'failed' || failingHazards(run.view).length > 0
     if (state === 'completed' && trials.length >= wanted && !retry && (await run.isOver())) return
     // Withdraw the jobs that still wait for a provider, because they would keep the old price limit or ceiling for
     // minutes.
