@@ -1373,6 +1373,8 @@ export interface MapState extends WorkloadState {
         fails?: boolean | undefined
       }>
     | undefined
+  /** whether a result that is known to be wrong fails it */
+  strict?: boolean | undefined
   state: 'running' | 'completed' | 'stopped' | 'failed'
   /** why it ended; empty while it runs, or if all pieces are done */
   reason: string

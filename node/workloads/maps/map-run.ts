@@ -181,7 +181,7 @@ export class MapRun implements Run<MapView> {
       workers,
       output,
       openedAt,
-      ...omitUndefined({ endedAt: end?.at, leftMs, hazards: end?.hazards }),
+      ...omitUndefined({ endedAt: end?.at, leftMs, hazards: end?.hazards, strict: this.#options.acceptance.strict }),
       ...costView(this.#spent, remainingCosts),
       ...pricesOf(this.setup.job, this.setup),
       checked: this.#checker.compared,

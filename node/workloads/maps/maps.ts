@@ -9,7 +9,6 @@ import { includedOf } from '../../files/archive/include/included.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { resolveStrict } from '../../jobs/fields/strict.ts'
-import { failingHazards } from '../../jobs/hazards.ts'
 import { isStopping } from '../base/errors.ts'
 import { separatelyUploadedPaths, pricesOf } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -182,25 +181,27 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const job = await pinPrices(node, pinned, audience, previous?.job)
         // A digest of everything that determines a piece's result, except its input. Results are reused while it is the
         // same.
-        const identityWith = (code: string): string =>
-          identityOf({ job: { ...job, acceptLoss: undefined }, env, code }, sharedByPieces(plan))
+        const identityWith = (code: string, { strict } = job): string =>
+          identityOf({ job: { ...job, strict, acceptLoss: undefined }, env, code }, sharedByPieces(plan))
         const identity = identityWith(code)
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
+        // A strict run's results also serve one with `--no-strict`. The reverse is not so: its packages may differ.
+        const comparedJob = job.strict === false ? previous?.job : job
         // An update of Swarm changes the worker's files, but no result. So compare with the previous run's worker too.
         const identityWithPreviousWorker = async (): Promise<string | undefined> => {
           const previousWorker = { archive: folder.archive, paths: Object.keys(WORKER_FILES) }
           // A damaged archive matches nothing.
           const comparedCode = await codeWith(previousWorker).catch(() => undefined)
-          return comparedCode && identityWith(comparedCode)
+          return comparedCode && identityWith(comparedCode, comparedJob)
         }
         const isFinished = previous?.end?.state === MapState.completed && previous.end.failed === 0
         // Nothing but new results can settle a failed check.
-        const isWrong = failingHazards(previous?.end).some(({ kind }) => kind === 'wrong')
+        const isWrong = this.#isStrict(job) && previous?.findings?.some(({ kind }) => kind === 'wrong') === true
         const isOutdated = isFinished && (isWrong || (await whyOutdated(node, folder.dir, [job]))[0] !== undefined)
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&
-          (previous.identity === identity || previous.identity === (await identityWithPreviousWorker()))
+          (previous.identity === identityWith(code, comparedJob) || previous.identity === (await identityWithPreviousWorker()))
         const currentRun = this.get(name)
         const isRunning = currentRun !== undefined && currentRun.setup.end === undefined
         if (
@@ -325,13 +326,17 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       isResumed,
       acceptance: {
         acceptsLoss: setup.job.acceptLoss,
-        strict: resolveStrict(setup.job, { strict: this.#options.strict ?? true })
+        strict: this.#isStrict(setup.job)
       },
       logs: this.#logsDir(setup.name),
       now: () => performance.now(),
       onChange: () => this.changes.tell()
     })
     this.add(setup.name, run)
+  }
+
+  #isStrict(job: MapSetup['job']): boolean {
+    return resolveStrict(job, { strict: this.#options.strict ?? true })
   }
 
   /** Stops the leftover jobs of a map that has ended, in case the node was killed before it could. */
@@ -365,6 +370,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
     const viewFields = {
       command: job.command,
+      strict: this.#isStrict(job),
       note: '',
       workers: [],
       warnings,
@@ -416,5 +422,6 @@ function sharedByPieces(plan: MapPlan): unknown {
 /** A comparison key for the settings, other than the program, that determine a run's pieces and results. */
 function settingsKey(setup: Omit<MapSetup, 'openedAt'> | undefined): string {
   const limit = [setup?.maxCostMicro, setup && priceLimitOf(setup.job)]
-  return JSON.stringify([setup?.sources, setup?.output, limit, setup?.doneBy, setup?.check])
+  const acceptance = [setup?.job.strict, setup?.job.acceptLoss]
+  return JSON.stringify([setup?.sources, setup?.output, limit, setup?.doneBy, setup?.check, acceptance])
 }

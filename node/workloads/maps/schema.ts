@@ -17,6 +17,7 @@ export const MapSchema = WorkloadSchema.extend({
   ...PRICE_FIELDS,
   command: CommandField,
   hazards: HazardsField,
+  strict: z.boolean().optional().describe('whether a result that is known to be wrong fails it'),
   state: z.enum(MapState),
   reason: z.string().describe('why it ended; empty while it runs, or if all pieces are done'),
   note: z.string().describe('what it waits for, or empty'),

@@ -1,6 +1,7 @@
 /** `--check` blames no honest provider, and says what it could not confirm. */
 import test from 'ava'
-import { setUp } from '../_maps.ts'
+import { needs, setUp } from '../_maps.ts'
+import type { MapSubmission } from '../maps.ts'
 
 const check = { share: 1 }
 
@@ -26,7 +27,7 @@ for piece in swarm.pieces():
   t.notRegex(String(view.warnings), /different results/)
 })
 
-test('a difference that no third provider settles fails the map, and its results are not reused', async (t) => {
+test('a difference that no third provider settles fails the map, and only --no-strict reuses its results', async (t) => {
   const { node, begin, ended } = setUp(t)
   // Each provider has a working directory of its own.
   const command = ['sh', '-c', 'sleep 0.1; echo "$PWD"']
@@ -35,7 +36,10 @@ test('a difference that no third provider settles fails the map, and its results
   if (checked === 0) return void t.regex(String(warnings), /compared no results/)
   t.like(hazards, [{ code: 'disputed', kind: 'wrong', fails: true }])
   node.room = 1
-  t.is((await begin(['1..30'], command, { check })).done, 0)
+  const job = { needs, command, strict: false } as unknown as MapSubmission['job']
+  t.like(await begin(['1..30'], command, { check, job }), { done: 30, strict: false })
+  t.like(await ended(), { state: 'completed', hazards: [{ code: 'disputed', fails: undefined }] })
+  t.like(await begin(['1..30'], command, { check }), { done: 0, strict: true })
 })
 
 test('a map with one provider says that nothing was checked', async (t) => {
