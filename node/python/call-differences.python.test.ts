@@ -128,6 +128,64 @@ except RuntimeError as error:
   t.notRegex(stderr, /`same`/)
 })
 
+/** Each call, and its value. `raises` stands before one that the error carries. */
+const CHANGES = [
+  ['job(Model().fit)()', 'raises None'],
+  ['job(lambda model: model.fit() or {"loss": model.loss})(Model())', "raises {'loss': 0.5}"],
+  ['job(functools.partial(lambda rows, row: rows.append(row), []))(True)', 'raises None'],
+  ['job(lambda model, log: model.fit() or log.append(1) or model)(Model(), [])', 'raises Model'],
+  ['job(lambda model: model.fit() or {"w": model.weight.cpu()})(Model())', "{'w': [1. 1.]}"],
+  ['job(lambda model, optimizer: optimizer.step() or model)(net, Optimizer(net.weight))', 'Model'],
+  ['job(Model(logging.getLogger("model")).evaluate)()', '0.0'],
+  ['job(lambda row: row.pop("a") and {**row})({"a": 1, "b": 2})', "{'b': 2}"],
+  ['job(lambda rows, *rngs: [each.random() for each in rngs] and sum(rows))(iter([1, 2]), *rngs)', '3']
+] as const
+
+test('a call raises only if it changes the data of an argument, and returns none of it', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import functools, logging, numpy, random
+from swarm import JobError, job
+class Tensor:
+    dtype = "float32"
+    def __init__(self, values): self.values, self.device = values, "cpu"
+    def __array__(self): return self.values
+    def __repr__(self): return str(self.values)
+    def detach(self): return self
+    def cpu(self): return Tensor(self.values.copy())
+    def numpy(self): return self.values
+class Model:
+    def __init__(self, log=None): self.weight, self.training, self.log = Tensor(numpy.zeros(2)), True, log
+    def __repr__(self): return "Model"
+    def fit(self):
+        self.weight.values += 1
+        self.loss = 0.5
+    def evaluate(self):
+        self.training, self.weight.device = False, "cuda"
+        self.log.info("evaluating")
+        return float(self.weight.values.sum())
+class Optimizer:
+    def __init__(self, *weights): self.weights = weights
+    def step(self):
+        self.momentum = numpy.full(2, 0.9)
+        self.weights[0].values += 1
+net, rngs = Model(), [random.Random(1), numpy.random.default_rng(1), numpy.random.RandomState(1)]
+for call in ${CHANGES.map(([call]) => `lambda: ${call}`).join(', ')}:
+    try:
+        print(call())
+    except JobError as error:
+        print("raises", error.value)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.deepEqual(
+    stdout.split('\n'),
+    CHANGES.map(([, printed]) => printed),
+    stderr
+  )
+  t.regex(stderr, /evaluate modified the argument `self`/)
+})
+
 test('a refused result is kept, and another process gets it once it has its class', async (t) => {
   const node = await callNode(t)
   const score = 'import swarm\nclass Score:\n    value = 0\n'

@@ -112,8 +112,8 @@ class Tally:
 
 train()
 cli.main()
-swarm.job(functools.partial(count, totals={}))("a")
-swarm.job(Tally())()
+swarm.job(functools.partial(count, totals={}), strict=False)("a")
+swarm.job(Tally(), strict=False)()
 `
   })
   const { stderr, exitCode } = await node.python(['main.py'])

@@ -12,10 +12,11 @@ def ask(method, path, body=None, **_):
     if path == "run/map":
         with open(os.path.join(body["job"]["output"], "results.txt"), "wb") as file:
             for number, work in enumerate((lambda: 1, second), 1):
-                file.write(b"%d %s\\n" % (number, base64.b64encode(pickling.result([worker.outcome(work)]))))
+                notes = {"unreturned": ["argument 1"]} if worker.outcome(work) == worker.outcome(lambda: "changed") else {}
+                file.write(b"%d %s\\n" % (number, base64.b64encode(pickling.result([worker.outcome(work) | notes]))))
     elif path.endswith("/stop"):
         print("stopped", flush=True)
-    return {"version": 1, "state": "running", "pieces": 3, "done": 2}
+    return {"version": 1, "state": "running", "pieces": 3, "done": 2, "strict": True}
 node.ask, node.ensure = ask, lambda: False
 `
 
@@ -24,6 +25,7 @@ for (const [how, second, program, said] of [
   ['the function raises StopIteration', 'next(iter([]))', 'list(results)', /RuntimeError: .* raised StopIteration/],
   ['the body of the loop raises', '2', 'for each in results: {}[each]', /KeyError/],
   ['the script fails before the loop', '2', '{}[1]', /KeyError/],
+  ['an item is changed and not returned', '"changed"', 'list(results)', /JobError: abs modified argument 1/],
   ['a result is refused', 'os.stat(".")', 'list(results)', /The result is kept in \S+/]
 ] as const) {
   test(`a map is stopped if ${how}`, async (t) => {
@@ -96,32 +98,34 @@ with open("results.txt", "w") as results:
     swarm.pieces = lambda: (piece(number, line) for number, line in enumerate(sys.stdin, 1))
     worker.main()
 `,
-    'main.py': `import base64, os, subprocess, sys, tempfile, stats, swarm
+    'main.py': `import base64, functools, os, subprocess, sys, tempfile, stats, swarm
 from swarm._client import calls, functions, notices, results
 skipped, words = [], ["a"]
 
-def clean(row):
+def clean(log, row):
     if row["text"] is None:
         row["text"] = ""
+        log.append(row["id"])
         skipped.append(row["id"])
         stats.COUNTS["empty"] += 1
     return len(row["text"]) + len(words) + len(stats.LIMITS)
 
 items = calls.Items([{"id": at, "text": text} for at, text in enumerate(["a", "bc", None, "d"])], os.getcwd())
 with tempfile.TemporaryDirectory() as folder:
-    env = calls.Packed(clean, os.getcwd(), items).write(folder)
+    env = calls.Packed(functools.partial(clean, []), os.getcwd(), items).write(folder)
 lines = [base64.b64encode(each).decode() for each in items.pickles]
 given = f"{lines[0]} {lines[1]}\\n{lines[2]} {lines[3]}\\n"
 subprocess.run([sys.executable, "worker.py"], input=given, text=True, env={**os.environ, **env}, check=True)
 for line in open("results.txt"):
     for ended in results.loads(base64.b64decode(line.split()[1])):
-        print(functions.value_of(ended), *notices.after(ended, "clean", {}), sep="|")
+        print(functions.value_of(ended), *notices.after(ended, "clean", {}), *ended.get("unreturned", ()), sep="|")
 `
   })
   const { stdout, stderr } = await node.python(['main.py'])
   const rows = stdout.split('\n').map((line) => line.replaceAll(/clean modified | in the job[^|]*/g, '').split('|'))
-  const last = ['3', 'the variable `skipped`', 'the variable `stats.COUNTS`']
-  t.deepEqual(rows, [['3'], ['4'], ['2', 'argument 1'], last], stderr)
+  const bound = 'argument 1 of the partial'
+  const last = ['3', bound, 'the variable `skipped`', 'the variable `stats.COUNTS`', bound]
+  t.deepEqual(rows, [['3'], ['4'], ['2', 'argument 1', 'argument 1'], last], stderr)
 })
 
 test('a checked map has the same bytes for equal items, and yields nothing before it is complete', async (t) => {

@@ -86,54 +86,58 @@ def _run(function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
 
 def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     """Runs the function, and adds to `notes` how this differs from a local call."""
-    from _swarm_call import effects, fingerprints
+    from _swarm_call import effects
 
     notes["imported"] = effects.imported(call["compared"])
     before = effects.visible(function, args, kwargs, call["watched"])
+    data = effects.data(function, args, kwargs)
     try:
         value = _run(function, args, kwargs)
     finally:
         after = effects.visible(function, args, kwargs, call["watched"])
         notes["changed"] = [name for name in after if after[name] != before.get(name)]
         notes["has_views"] = call["has_views"]
-    known = [name for name in notes["changed"] if fingerprints.is_known(after[name])]
-    notes["unreturned"] = effects.unreturned(args, kwargs, known, value)
+    notes["unreturned"] = effects.unreturned(data, notes["changed"], value)
     return value
 
 
 def _do_pieces(call: dict[str, Any]) -> None:
     import swarm
-    from _swarm_call import effects, fingerprints
+    from _swarm_call import contents, effects, fingerprints
 
     # The standard output is that of the pieces.
     os.dup2(2, 1)
     load = functools.lru_cache(maxsize=1)(pickling.loads)
     outlines: dict[str, Any] | None = None
+    # The data of `self` and of a partial's arguments.
+    bound: dict[str, Any] = {}
 
     def run(item: Any, notes: dict[str, Any], ends_piece: bool) -> Any:
         nonlocal outlines
         # If the function cannot be loaded, each item says so.
         function = load(call["function"])
         args = (item if isinstance(item, pathlib.Path) else pickling.loads(base64.b64decode(item)),)
-        if call["is_checked"]:
-            # Results are compared byte for byte, and notes depend on what this worker ran before.
-            return _run(function, args, {})
-        if outlines is None:
+        # Checked results are compared byte for byte, and notes on more than the item depend on what this worker ran before.
+        if outlines is None and not call["is_checked"]:
             # In full only once for each worker: a function may hold a large model, and take a millisecond.
             try:
                 return _observed(call, notes, function, args, {})
             finally:
                 outlines = effects.outlines(function, call["watched"])
-        before = fingerprints.of(args)
+                bound.update(effects.data(function, (), {}))
+        before, data = fingerprints.of(args), bound | {"argument 1": (args[0], contents.of(args[0]))}
         try:
-            return _run(function, args, {})
+            value = _run(function, args, {})
         finally:
             changed = [] if fingerprints.of(args) == before else ["argument 1"]
-            if ends_piece:
+            if ends_piece and outlines is not None:
                 earlier, outlines = outlines, effects.outlines(function, call["watched"])
                 changed += [name for name in outlines if outlines[name] != earlier.get(name)]
             if changed:
                 notes["changed"] = changed
+        if lost := effects.unreturned(data, changed, value):
+            notes["unreturned"] = lost
+        return value
 
     def end(item: Any, ends_piece: bool) -> dict[str, Any]:
         notes: dict[str, Any] = {}

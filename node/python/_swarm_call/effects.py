@@ -10,7 +10,7 @@ import types
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from . import classes, fingerprints, pickling, state
+from . import classes, contents, fingerprints, pickling, state
 from .library import cloudpickle
 
 # How far `outlines` looks into a value.
@@ -46,20 +46,19 @@ def _outline(value: Any, depth: int) -> Any:
     return len(value), [_outline(each, depth - 1) for each in list(itertools.islice(items, _OUTLINE_ITEMS if depth else 0))]
 
 
-def unreturned(args: Sequence[Any], kwargs: Mapping[str, Any], changed: Sequence[str], value: Any) -> list[str]:
-    """The changed arguments that are no part of the returned value, so that the caller never sees their change."""
-    arguments = {name: each for name, each in _arguments(args, kwargs).items() if name in changed}
-    parts = fingerprints.parts_of(value) if arguments else set()
-    return [name for name, each in arguments.items() if id(each) not in parts]
+def data(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, tuple[Any, list[bytes | int]]]:
+    """Each argument with the data that it has now."""
+    return {name: (each, contents.of(each)) for name, each in _arguments(function, args, kwargs).items()}
 
 
-def _arguments(args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+def unreturned(before: Mapping[str, tuple[Any, list[bytes | int]]], changed: Sequence[str], value: Any) -> list[str]:
+    """The changed arguments whose new data the caller never sees. `before` is their `data` before the call."""
+    return [name for name, (each, marks) in before.items() if name in changed and contents.is_lost(marks, each, value)]
+
+
+def _arguments(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
     values = {f"argument {at}": each for at, each in enumerate(args, 1)}
-    return values | {f"the argument `{name}`": each for name, each in kwargs.items()}
-
-
-def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
-    values = _arguments(args, kwargs)
+    values |= {f"the argument `{name}`": each for name, each in kwargs.items()}
     if isinstance(function, functools.partial):
         values |= {f"argument {at} of the partial": each for at, each in enumerate(function.args, 1)}
         values = {f"the argument `{name}`": each for name, each in function.keywords.items()} | values
@@ -68,6 +67,11 @@ def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths
         values["the argument `self`"] = function.__self__
     elif not state.is_code(function):
         values["the argument `self`"] = function
+    return values
+
+
+def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
+    values = _arguments(function, args, kwargs)
     for name, each in _captured():
         values.setdefault(f"the variable `{name}`", each)
     values |= {f"the variable `{name}`": each for name, each in _variables(paths)}

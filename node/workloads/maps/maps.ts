@@ -201,7 +201,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const hasSameIdentity =
           previous !== undefined &&
           !isOutdated &&
-          (previous.identity === identityWith(code, comparedJob) || previous.identity === (await identityWithPreviousWorker()))
+          (previous.identity === identityWith(code, comparedJob) ||
+            previous.identity === (await identityWithPreviousWorker()))
         const currentRun = this.get(name)
         const isRunning = currentRun !== undefined && currentRun.setup.end === undefined
         if (

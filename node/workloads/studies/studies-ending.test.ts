@@ -257,6 +257,9 @@ test('a trial whose result is incomplete fails its study until it is accepted or
   await studies.begin(submitted)
   const retried = await until(studies, isOver)
   t.like(retried, { state: 'completed', hazards: undefined })
-  t.deepEqual(retried.trials.map(({ phase, params }) => [phase, params]), view.trials.map(({ params }) => ['completed', params]))
+  t.deepEqual(
+    retried.trials.map(({ phase, params }) => [phase, params]),
+    view.trials.map(({ params }) => ['completed', params])
+  )
   t.is(node.submitted.length, view.trials.length + 1)
 })

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
 
 import _swarm_call
 from swarm._client import node, notices, place, submission
-from swarm._client.job import Job, JobError, in_thread, result_or_stop
+from swarm._client.job import Job, JobError, check_returned, in_thread, result_or_stop
 from swarm._client.outcomes import read, returned, value_of
 from swarm._client.submission import FunctionWithFields, check_outside, is_inside, name_of
 
@@ -161,12 +161,8 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
     if ended is None:
         raise JobError(job)
     value = read(ended, paths[0] if paths else None)
-    if ended.get("unreturned") and job.view.get("strict"):
-        names = "".join(filter(str.isprintable, ", ".join(map(str, ended["unreturned"]))))
-        advice = "return it, or change a copy. strict=False accepts that, and this error's `value` is what it returned"
-        error = JobError(job, f"{job.name} modified {names} in the job, but not locally: {advice}")
-        error.value = value
-        raise error
+    if job.view.get("strict"):
+        check_returned(ended, value, job.name, job)
     notices.say(notices.after(ended, job.name, computed or {}))
     job._outcome = ended
     # A confined node must not choose what root deletes.

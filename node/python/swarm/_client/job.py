@@ -171,6 +171,16 @@ class JobError(RuntimeError):
 JobError.__module__ = "swarm"
 
 
+def check_returned(ended: dict[str, Any], value: Any, name: str, job: Any = None) -> None:
+    """Raises if a function has changed the data of an argument, and returned `value` without it. A map has no `job`."""
+    if ended.get("unreturned"):
+        names = "".join(filter(str.isprintable, ", ".join(map(str, ended["unreturned"]))))
+        advice = "return it, or change a copy. strict=False accepts that, and this error's `value` is what it returned"
+        error = JobError(job, f"{name} modified {names} in the job, but not locally: {advice}")
+        error.value = value
+        raise error
+
+
 def _failure_text(job: Job[Any]) -> str:
     view = job.view
     outcome = view["outcome"]

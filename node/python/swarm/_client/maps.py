@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from swarm._client import node, notices, submission
 from swarm._client.fields import Fields
-from swarm._client.job import each_in_thread, in_thread
+from swarm._client.job import check_returned, each_in_thread, in_thread
 from swarm._client.outcomes import read, returned
 from swarm._client.submission import FunctionWithFields, check_outside, name_of
 
@@ -150,6 +150,7 @@ class _Run:
         self._is_own = is_own
         self._computed = computed
         self._is_checked = is_checked
+        self._is_strict = False
         self._is_read = False
         self._is_over = False
         self._process = os.getpid()
@@ -174,12 +175,15 @@ class _Run:
         notices.say(notices.of_files(os.path.join(self._output, "files"), self.name.rpartition("-")[0]))
 
     def value_of(self, ended: dict[str, Any]) -> Any:
-        notices.say(notices.after(ended, self.name.rpartition("-")[0], self._computed))
+        name = self.name.rpartition("-")[0]
         try:
             value = read(ended, self._output)
+            if self._is_strict:
+                check_returned(ended, value, name)
         except BaseException:
             self._is_own = False
             raise
+        notices.say(notices.after(ended, name, self._computed))
         return returned(ended, value)
 
     def abandon(self) -> None:
@@ -212,6 +216,7 @@ class _Run:
         while True:
             view = node.wait_for(f"maps/{node.part(self.name)}/wait", since=since)
             since = view["version"]
+            self._is_strict = view.get("strict", False)
             notices.say(view.get("warnings", ()))
             # A failed check replaces earlier results of its provider, so none is final yet.
             if self._is_checked and view["state"] == "running":
