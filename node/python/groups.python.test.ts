@@ -13,6 +13,7 @@ import { EndCause } from '../../protocol/messages/messages.ts'
 import { hasSeparateGroups } from '../jobs/connected.ts'
 import { GroupWatch } from '../lease/work/group-watch.ts'
 import { rankVariables } from '../lease/work/rank-variables.ts'
+import { ActivityReader } from '../machine/privileged/host/activity.ts'
 
 const PACKAGE = import.meta.dirname
 const FILES = {
@@ -22,11 +23,23 @@ const FILES = {
 class group: WORLD = None
 class Group: pass
 def init_process_group(): group.WORLD = Group()
+def is_available(): return True
 def is_initialized(): return group.WORLD is not None`,
-  'torch/optim/optimizer.py': 'hooks = []\nregister_optimizer_step_pre_hook = hooks.append'
+  'torch/optim/optimizer.py': 'hooks = []\nregister_optimizer_step_pre_hook = hooks.append',
+  'lightning/pytorch/trainer/trainer.py': '',
+  'accelerate/state.py': 'class PartialState: _shared_state = {}',
+  'mpi4py/MPI.py': '',
+  'required.py': 'from mpi4py import MPI',
+  'optional.py': 'try: from mpi4py import MPI\nexcept ImportError: pass',
+  'site-packages/library.py': 'from mpi4py import MPI'
 }
 const JOIN = 'import torch; torch.distributed.init_process_group()'
 const STEP = 'import torch; [hook() for hook in torch.optim.optimizer.hooks]'
+const LIGHTNING = 'import lightning.pytorch.trainer.trainer'
+const ACCELERATE = 'from accelerate.state import PartialState'
+const TOTAL = { SWARM_NODE_GPUS: '4,2' }
+const MPI = { SWARM_MPI_HOSTS: '100.64.0.1,100.64.0.2' }
+const slurmStep = (nodes: string) => ({ SLURM_JOB_NUM_NODES: '2', SLURM_STEP_NUM_NODES: nodes })
 
 interface Member {
   env?: Record<string, string>
@@ -59,7 +72,7 @@ async function run(t: ExecutionContext, program: string, member: Member = {}) {
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const variables = {
     PATH: process.env['PATH'],
-    PYTHONPATH: [folder, PACKAGE, join(PACKAGE, '_swarm_startup')].join(':'),
+    PYTHONPATH: [folder, join(folder, 'site-packages'), PACKAGE, join(PACKAGE, '_swarm_startup')].join(':'),
     PYTHONDONTWRITEBYTECODE: '1',
     SWARM_IN_PROGRAM: '1',
     SWARM_STEP_TIMES: '0',
@@ -70,7 +83,7 @@ async function run(t: ExecutionContext, program: string, member: Member = {}) {
   const { exitCode, lastLines } = await watch.during(async () => {
     const succeeded = { cause: EndCause.succeeded, exitCode: 0, signal: '', peer: 'a', detail: '', lastLines: [] }
     return await promisify(execFile)('python3', ['-c', program], { env: variables }).then(
-      () => succeeded,
+      ({ stderr }) => ({ ...succeeded, lastLines: [stderr] }),
       (error: Error) => ({ ...succeeded, cause: EndCause.failed, exitCode: 1, lastLines: [error.message] })
     )
   })
@@ -85,9 +98,44 @@ for (const [what, program, member, exitCode, isSeparate] of [
   ['a connected training goes on', `${JOIN}; ${STEP}`, { port: 20_050 }, 0, false],
   ['so does a training without a group', STEP, {}, 0, false],
   ['so does an independent one', `${JOIN}; ${STEP}`, { env: { WORLD_SIZE: '1' } }, 0, false],
-  ['so does one whose sockets are unknown', `${JOIN}; ${STEP}`, { isUnreadable: true }, 0, false]
+  ['so does one whose sockets are unknown', `${JOIN}; ${STEP}`, { isUnreadable: true }, 0, false],
+  ['a group stops a training that has begun without one', `${STEP}; ${JOIN}; ${STEP}`, {}, 125, true],
+  ["Ray's own connections do not count", `${JOIN}; ${STEP}`, { port: 20_001 }, 125, true],
+  ['a program that exits before its group is right', `import torch; exit(); ${JOIN}`, {}, 0, false],
+  ['a Slurm step on all nodes must connect them', `${JOIN}; ${STEP}`, { env: slurmStep('2') }, 125, true],
+  ['a Slurm step on one node need not', `${JOIN}; ${STEP}`, { env: slurmStep('1') }, 0, false],
+  ['a total stops a training without a group', STEP, { env: TOTAL }, 1, false],
+  ['but not an independent one', STEP, { env: { ...TOTAL, WORLD_SIZE: '1' } }, 0, false],
+  ['a program that needs mpi4py stops without mpirun', 'import required', { env: MPI }, 125, true],
+  ['an optional import of mpi4py starts no world', 'import optional', { env: MPI }, 0, false],
+  ["nor does a library's", 'import library', { env: MPI }, 0, false]
 ] as const)
   test(what, async (t) => t.like(await run(t, program, member), { exitCode, isSeparate }))
+
+for (const [what, program, member, warning] of [
+  ['Lightning without a group', LIGHTNING, {}, /^swarm: each provider trains a separate model.*`num_nodes`.*\n$/],
+  ['Accelerate without a group', `${ACCELERATE}; PartialState._shared_state["a"] = 1`, {}, /^swarm: .*`torchrun`.*\n$/],
+  ['Accelerate that is only imported', ACCELERATE, {}, /^$/],
+  ['Lightning with a group', `${LIGHTNING}; ${JOIN}`, { port: 20_050 }, /^$/],
+  ['independent Lightning', LIGHTNING, { env: { WORLD_SIZE: '1' } }, /^$/]
+] as const)
+  test(`the warning about separate models: ${what}`, async (t) => {
+    const { exitCode, error } = await run(t, `${program}; ${STEP}; ${STEP}`, member)
+    t.is(exitCode, 0)
+    t.regex(error, warning)
+  })
+
+test('from outside, a group counts unless its Slurm step has asked for fewer nodes', async (t) => {
+  const program = "open('/proc/self/comm', 'w').write('gloo_tcp_loop'); print(flush=True); input()"
+  for (const [nodes, expected] of Object.entries({ 1: undefined, 2: 'started' })) {
+    const env = { PATH: process.env['PATH'], SWARM_NODE_RANK: '0', ...slurmStep(nodes) }
+    const task = execFile('python3', ['-c', program], { env })
+    t.teardown(() => void task.kill())
+    await once(task.stdout!, 'data')
+    const { group } = await new ActivityReader().read([task.pid!], undefined)
+    t.is<unknown, unknown>(group, expected)
+  }
+})
 
 test('members are connected through others, whichever end has seen it, and a silent one proves nothing', (t) => {
   const member = (...reached: number[]) => ({ observed: { hasGroup: true, isConfined: false, reached, databases: [] } })

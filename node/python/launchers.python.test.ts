@@ -280,12 +280,14 @@ is_available = lambda: True
 is_initialized = lambda: bool(group)
 get_rank = lambda: group["rank"]
 get_world_size = lambda: group["size"]`,
+    'torch/optim/optimizer.py': 'class Optimizer: pass\nhooks = []\nregister_optimizer_step_pre_hook = hooks.append',
     'torch/utils/data/distributed.py': `class DistributedSampler:
     def __init__(self, num_replicas, rank): self.num_replicas, self.rank = num_replicas, rank`,
-    'train.py': `import torch.distributed
+    'train.py': `import torch.distributed, torch.optim.optimizer
 from torch.utils.data.distributed import DistributedSampler
 def join(rank, size): torch.distributed.init_process_group(world_size=size, rank=rank)
 ${program}
+for hook in torch.optim.optimizer.hooks: hook()
 ${SHOW}`
   }
   return { env: { SWARM_NODE_GPUS: '4,2', ...env }, files }
@@ -298,6 +300,8 @@ test("a total trains with a rank for each GPU, in Swarm's or torchrun's order", 
 })
 
 for (const [what, program, message] of [
+  ['a group of its own on each member', 'join(0, 2)', /trains with 2 of 6 ranks/],
+  ['one rank for each member', 'join(1, 2)', /trains with 2 of 6 ranks/],
   ['more ranks than GPUs', 'join(4, 8)', /expects 8 ranks/],
   ['a rank from its own count', 'join(2, 6)', /computed rank 2, which is on another provider/],
   ['a sampler with such a rank', 'join(4, 6); DistributedSampler(6, 2)', /rank 4 of 6 reads the data as rank 2 of 6/],
@@ -308,9 +312,9 @@ for (const [what, program, message] of [
   })
 
 test('the advice for wrong ranks depends on how the training was started', async (t) => {
-  const underTorchrun = totalProgram('join(4, 8)', { TORCHELASTIC_RUN_ID: 'a' })
-  const withLightning = totalProgram('import sys; sys.modules["lightning"] = sys; join(4, 8)')
-  await t.throwsAsync(launch('train.py', totalProgram('join(4, 8)')), { message: /ranks\. Start it with torchrun/ })
+  const underTorchrun = totalProgram('join(1, 2)', { TORCHELASTIC_RUN_ID: 'a' })
+  const withLightning = totalProgram('import sys; sys.modules["lightning"] = sys; join(1, 2)')
+  await t.throwsAsync(launch('train.py', totalProgram('join(1, 2)')), { message: /ranks\. Start it with torchrun/ })
   await t.throwsAsync(launch('train.py', underTorchrun), { message: /ranks\. Use torchrun's RANK/ })
   await t.throwsAsync(launch('train.py', withLightning), { message: /on each\. To use it, replace --total-gpus/ })
 })

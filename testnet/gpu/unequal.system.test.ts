@@ -128,6 +128,11 @@ test(`${needs} accelerate gives the Trainer six ranks`, async (t) => {
   t.deepEqual(stdout.match(/(?<=rank )\d(?= of 6 took 2 steps)/g)?.sort(), ['0', '1', '2', '3', '4', '5'], stdout)
 })
 
+const SEPARATE = `
+import torch
+torch.optim.SGD(torch.nn.Linear(4, 1).parameters(), 0.1).step()
+`
+
 const SAMPLER = `
 import os, torch
 torch.distributed.init_process_group("gloo")
@@ -144,6 +149,7 @@ lightning.Fabric(accelerator="cuda", strategy="ddp").launch()
 test(`${needs} a training whose ranks cannot be right fails, and names --nodes`, async (t) => {
   for (const [program, launcher, problem] of [
     [LIGHTNING, 'python', /expects 12 ranks.*--nodes/],
+    [SEPARATE, 'python', /trains with 1 of 6 ranks.*--nodes/],
     [SAMPLER, 'torchrun', /reads the data as rank [12] of 6.*--nodes/]
   ] as const) {
     const { code, stdout, stderr } = await train(program, launcher)

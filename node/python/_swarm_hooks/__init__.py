@@ -45,6 +45,7 @@ def _install() -> None:
     observe("ray._private.runtime_env.working_dir", lazy("_swarm_files.ray_copies", "install"))
     if "SWARM_NODE_RANK" in os.environ:
         observe("torch.distributed.distributed_c10d", lazy("_swarm_ray.groups", "watch"))
+        observe("torch.optim.optimizer", lazy("_swarm_ray.groups", "watch_steps"))
     if "SWARM_IN_PROGRAM" in os.environ or "RAY_RAYLET_PID" in os.environ:
         require("ray.scripts.scripts", lazy("_swarm_ray.stop", "install"))
         require("pyarrow.fs", lazy("_swarm_lead", "install"))

@@ -13,8 +13,15 @@ from contextlib import closing, suppress
 from typing import Any
 
 from _swarm_hooks.finder import stop
+from _swarm_ray import total
 
 _TIMEOUT_S = 30
+_LIGHTNING = ("lightning.pytorch.trainer.trainer", "pytorch_lightning.trainer.trainer")
+
+# A program may have a local group before it meets the others, but not train with it. So the next step checks this event
+# and group. A strong reference would keep a destroyed group's port open.
+_suspect: tuple[str, weakref.ref[Any]] | None = None
+_has_stepped = False
 
 
 def tell(event: str) -> dict[str, bool]:
@@ -32,17 +39,21 @@ def tell(event: str) -> dict[str, bool]:
 
 def watch(c10d: Any) -> None:
     """`c10d` is the module `torch.distributed.distributed_c10d`."""
+    # A Slurm step that asks for some of the nodes leaves out the others on purpose.
+    if os.environ.get("SLURM_STEP_NUM_NODES") not in (None, os.environ.get("SLURM_JOB_NUM_NODES")):
+        return
     original = c10d.init_process_group
 
     @functools.wraps(original)
     def init_process_group(*args: Any, **settings: Any) -> Any:
+        global _suspect
         result = original(*args, **settings)
         # torch 1 has neither hooks for steps nor a way to ask a store for keys.
         with suppress(Exception):
             if tell("started").get("isAlone"):
-                _check_first_step("working")
+                _suspect = "working", weakref.ref(sys.modules["torch.distributed"].group.WORLD)
             elif _is_confined(c10d):
-                _check_first_step("confined")
+                _suspect = "confined", weakref.ref(sys.modules["torch.distributed"].group.WORLD)
         return result
 
     c10d.init_process_group = init_process_group
@@ -61,19 +72,38 @@ def _is_confined(c10d: Any) -> bool:
     return bool(store.check(keys)) and all(store.get(key) == agent.encode() for key in keys)
 
 
-def _check_first_step(event: str) -> None:
-    """A program may have a local group before it meets the others, but not train with it."""
-    is_checked = False
+def watch_steps(optimizer: Any) -> None:
+    """`optimizer` is the module `torch.optim.optimizer`."""
+    optimizer.register_optimizer_step_pre_hook(_check_step)
+
+
+def _check_step(*_: object) -> None:
+    """By its first step, a training has joined the other members."""
+    global _suspect, _has_stepped
+    if _has_stepped and _suspect is None:
+        return
+    suspect, _suspect, _has_stepped = _suspect, None, True
     distributed = sys.modules["torch.distributed"]
-    # A strong reference would keep a destroyed group's port open.
-    group = weakref.ref(distributed.group.WORLD)
+    has_group = distributed.is_available() and distributed.is_initialized()
+    if suspect and has_group and distributed.group.WORLD is suspect[1]() and tell(suspect[0]).get("mustStop"):
+        stop("this process group leaves out the other providers, so each would train a separate model")
+    # Set if all members should join one training run.
+    if "NNODES" not in os.environ:
+        return
+    if total.counts():
+        total.check_training(distributed.get_world_size() if has_group else 1)
+    elif not has_group and os.environ.get("SWARM_NODE_RANK") == os.environ.get("LOCAL_RANK", "0") == "0":
+        _warn_without_group()
 
-    def check(*_: object) -> None:
-        nonlocal is_checked
-        if is_checked:
-            return
-        is_checked = True
-        if distributed.is_initialized() and distributed.group.WORLD is group() and tell(event).get("mustStop"):
-            stop("this process group leaves out the other providers, so each would train a separate model")
 
-    sys.modules["torch.optim.optimizer"].register_optimizer_step_pre_hook(check)
+def _warn_without_group() -> None:
+    """A program that uses no library for distributed training does its own share on purpose."""
+    state = getattr(sys.modules.get("accelerate.state"), "PartialState", None)
+    if any(name in sys.modules for name in _LIGHTNING):
+        advice = "remove `num_nodes` from Lightning's `Trainer`"
+    elif getattr(state, "_shared_state", None) or "deepspeed" in sys.modules:
+        advice = "start the program with `torchrun` instead of `python`"
+    else:
+        return
+    text = f"swarm: each provider trains a separate model. For multi-node training, {advice}."
+    print(text, "If this is intended, pass --env WORLD_SIZE=1", file=sys.stderr, flush=True)

@@ -60,7 +60,7 @@ def report_missing_launcher() -> None:
     is_needed = (
         "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_required_by_program()
     )
-    if tell("working" if is_needed else "started").get("mustStop", is_needed):
+    if is_needed and tell("working").get("mustStop", True):
         sys.exit(message)
     print(message, file=sys.stderr, flush=True)
 

@@ -86,3 +86,9 @@ def check_sampler(module: Any) -> None:
             _refuse_training(f"rank {rank} of {size} reads the data as rank {self.rank} of {self.num_replicas}")
 
     module.DistributedSampler.__init__ = __init__
+
+
+def check_training(size: int) -> None:
+    """`size` is the number of ranks with which this process takes its first step."""
+    if size != sum(counts()):
+        _refuse_training(f"this process trains with {size} of {sum(counts())} ranks")

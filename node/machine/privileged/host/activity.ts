@@ -47,6 +47,8 @@ export class ActivityReader {
     const hasHosts = valueOf('SWARM_MPI_HOSTS') !== undefined
     // Ray's many threads and a setup script are not the program. Another user's variables may be unreadable.
     if (environ !== '\0' && !hasHosts && valueOf('SWARM_NODE_RANK') === undefined) return undefined
+    // A Slurm step that asks for some of the nodes leaves out the others on purpose.
+    if (![undefined, valueOf('SLURM_JOB_NUM_NODES')].includes(valueOf('SLURM_STEP_NUM_NODES'))) return undefined
     for (const [size, localSize] of MPI_SIZES.map((names) => names.map(valueOf))) {
       if (size === undefined || localSize === undefined) continue
       return size === localSize && size !== '1' && hasHosts ? 'confined' : 'started'
