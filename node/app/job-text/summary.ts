@@ -99,7 +99,7 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
   const rows = (result?.providers ?? []).map(({ name, leftBehind = '' }) => ({ name, ...splitLeftBehind(leftBehind) }))
   for (const { name, missing, deleted } of rows) {
-    if (deleted !== '') line(`${colors.yellow('deleted in the job, but not here:')} ${plain(name)}: ${plain(deleted)}`)
+    if (deleted !== '') line(`${colors.yellow('deleted in the job:')} ${plain(name)}: ${plain(deleted)}`)
     if (missing !== '') line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(missing)}`)
   }
   const outside = outsideLines(result)

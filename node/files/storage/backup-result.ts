@@ -68,8 +68,7 @@ export async function unpackBackup(
     }
     const place = [parent, outputFolderName(row, members), logNumberOf(options.logName)] as const
     const { folder, filled } = await fillNewFolder(...place, fill)
-    const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
-    const doubt = torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
+    const doubt = doubtsOf(list.files, files)
     const reason = `these files are ${backup}${filled}${doubt}`
     return {
       ...row,
@@ -82,6 +81,20 @@ export async function unpackBackup(
   } catch (error) {
     return { ...row, missing: true, reason: `its backup cannot be restored: ${(error as Error).message}` }
   }
+}
+
+/** Why the same command might not resume rightly from these files, as clauses that each begin with a semicolon. */
+function doubtsOf(saved: MemberList['files'], files: ReadonlyMap<string, SavedFile>): string {
+  const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' ? path : []))
+  const outputs = Object.keys(saved).flatMap((path) => (path.startsWith('output/') ? resultPathOf(path) : []))
+  const clause = (text: string, paths: string[]): string => {
+    const results = paths.filter((path) => !isByProduct(path))
+    return results.length === 0 ? '' : `; ${text} ${someNames(results, MAX_NAMES)}`
+  }
+  return (
+    clause('it may have only a part of', torn) +
+    clause('a new job has an empty $SWARM_OUTPUT, so it cannot continue', outputs)
+  )
 }
 
 /** The list of the lead, or of a worker at the same moment, and when it was written. */

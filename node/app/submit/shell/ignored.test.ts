@@ -30,6 +30,7 @@ const UNWANTED: Files = {
   'env/pyvenv.cfg': '',
   'conda/conda-meta/history': '',
   '__pycache__/a.pyc': '',
+  '.ruff_cache/CACHEDIR.TAG': '',
   'earlier/.gitignore': RESULT_MARK,
   'earlier/model.pt': 'x',
   'a.private': 'x'
@@ -68,13 +69,18 @@ async function sent(dir: string, ...include: string[]): Promise<{ job: IncludeFi
 for (const kind of ['small', 'large', 'linked'])
   test(`secrets, environments, caches and results stay out of a ${kind} directory`, async (t) => {
     const folder = kind === 'linked' ? '../disk' : 'data'
-    const wanted = { 'a.bin': 'x', 'sub/.zarray': '', 'tokens.txt': 'https://anna:hunter22@example.com/' }
+    const wanted = {
+      '.cache/seen.db': '',
+      'a.bin': 'x',
+      'sub/.zarray': '',
+      'tokens.txt': 'https://anna:hunter22@example.com/'
+    }
     const files = Object.entries({ ...UNWANTED, ...wanted }).map(([path, text]) => [join(folder, path), text] as const)
     const dir = project(t, { '.gitignore': 'data\n*.bin\n', 'b.bin': '', ...Object.fromEntries(files) })
     if (kind === 'linked') symlinkSync(folder, join(dir, 'data'))
     if (kind === 'large') truncateSync(join(dir, 'data/a.bin'), 600 << 20)
     const { job, files: got } = await sent(dir, 'data')
-    t.deepEqual(got, ['data/a.bin', 'data/sub/.zarray', 'data/tokens.txt'])
+    t.deepEqual(got, ['data/.cache/seen.db', 'data/a.bin', 'data/sub/.zarray', 'data/tokens.txt'])
     t.is(job.data?.length, kind === 'small' ? 0 : 1)
   })
 

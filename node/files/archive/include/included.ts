@@ -44,8 +44,9 @@ export function includedOf(dir: string, { include = [], data = [] }: IncludingJo
   return { paths, large, excepted }
 }
 
+/** Not `.cache`, where programs keep their progress. The caches of tools have a marker. */
 const GENERATED =
-  /^(__pycache__|node_modules|swarm-results|\.(git|cache|\w+_cache|ipynb_checkpoints|tox|nox|pixi|DS_Store))$|\.(pyc|egg-info)$/
+  /^(__pycache__|node_modules|swarm-results|\.(git|ipynb_checkpoints|tox|nox|pixi|DS_Store))$|\.(pyc|egg-info)$/
 const GENERATED_MARKERS = [VENV_MARKER_FILE, 'conda-meta', 'CACHEDIR.TAG']
 
 /** Whether it is a cache, a Python environment or the result of a job. */
