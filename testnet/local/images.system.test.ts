@@ -122,6 +122,7 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
 const TRAINER = `import itertools, os, sys, time
 if os.path.exists("state"): sys.exit(print("found", repr(open("state").read()), "in", os.getcwd()))
 rows = open("rows.csv", "w")
+print("step", file=rows, flush=True)
 for step in itertools.count(1):
     with open("state", "w") as file:
         file.write(f"{step} "); file.flush(); time.sleep(0.1); file.write("whole")
