@@ -40,6 +40,8 @@ export class TrialJob {
   #id = ''
   #view: JobView | undefined
   #error: string | undefined
+  /** The exit code of the job that has lost its provider. */
+  #lostCode = 123
   /** Set if a rerun's trial has ended before its second job. */
   #early: Judgement | undefined
 
@@ -152,6 +154,11 @@ export class TrialJob {
     await this.#until(`giving up ${successor.name}`, () => !this.members.includes(successor), NOTICED_WITHIN_MS)
   }
 
+  async cancel(): Promise<void> {
+    this.#lostCode = 124
+    await this.#command('cancel', this.#id)
+  }
+
   async waitForEnd(): Promise<void> {
     await this.#until('the end', () => false)
   }
@@ -166,7 +173,7 @@ export class TrialJob {
     await this.#readLog()
     const { code } = await this.#command('job', 'wait', this.#id)
     if (code === 0) this.#early = { verdict: 'wrong', detail: 'exit 0 after the crash', isExpected: false }
-    else if (code !== 123) throw new Error(`the crash ended it with ${code} instead of 123`)
+    else if (code !== this.#lostCode) throw new Error(`the crash ended it with ${code} instead of ${this.#lostCode}`)
     const { text } = await this.#command('job', 'apply', this.#id, '--yes')
     const refusal = /^not applied.*/m.exec(text)?.[0]
     if (refusal !== undefined) this.#early ??= { verdict: 'loud', detail: refusal, isExpected: false }

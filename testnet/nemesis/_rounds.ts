@@ -109,6 +109,8 @@ class Round {
         this.#jobs.filter(({ awaitsRerun }) => awaitsRerun)
       )
     if (rerun === 'back at once') await heal()
+    // With no member that has seen the crash, a detached job waits for its provider.
+    else if (members.length === 1) await this.#each((job) => job.cancel())
     await this.#each((job) => job.waitForEnd())
     if (rerun === 'back late') await heal()
     if (rerun !== 'from backup') await eachFailed((job) => job.waitForFiles())
