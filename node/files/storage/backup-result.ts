@@ -23,6 +23,8 @@ import {
 import type { DiskStore } from './disk-store.ts'
 
 const MAX_NAMES = 5
+/** Begins the reason of a row whose backup can be tried again. */
+export const RESTORE_FAILED = 'its backup cannot be restored'
 
 export interface BackupOptions extends Pick<JobRecord, 'logName' | 'localPaths' | 'subdir'> {
   /** Set if the provider is not the job's lead. */
@@ -79,7 +81,7 @@ export async function unpackBackup(
       ...(doubt === '' && filled === '' && { isBackup: true })
     }
   } catch (error) {
-    return { ...row, missing: true, reason: `its backup cannot be restored: ${(error as Error).message}` }
+    return { ...row, missing: true, reason: `${RESTORE_FAILED}: ${(error as Error).message}` }
   }
 }
 

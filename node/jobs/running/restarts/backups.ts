@@ -10,7 +10,7 @@ import { isSplit } from '../../../../protocol/requester/split.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { spareBytes } from '../../../core/disk/disk-space.ts'
 import type { EventLog } from '../../../core/events/events.ts'
-import { unpackBackup } from '../../../files/storage/backup-result.ts'
+import { RESTORE_FAILED, unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { BACKUP_STORAGE, DEFAULT_BACKUP_EVERY_MS } from '../../../files/storage/room.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
@@ -22,8 +22,6 @@ import { owesOutput } from '../../member-view.ts'
 
 /** How often the requester asks for a newer backup. Anything newer is lost with the provider. */
 const COPY_EVERY_MS = 1_000
-/** How `unpackBackup` begins the reason of a failure. */
-const RESTORE_FAILED = 'its backup cannot be restored'
 const DEFAULT_ADVICE = 'with --min-nodes, a job restarts from its backup by itself'
 
 export interface JobBackupsOptions {
