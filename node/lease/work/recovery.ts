@@ -4,11 +4,9 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId } from '../../../protocol/messages/messages.ts'
-import type { PortRange } from '../../core/config/index.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import type { WorkEffect } from '../../network/interpreter/world.ts'
-import { MeshPorts } from '../../network/wireguard/ports.ts'
 import { RayLease } from '../runtime/lease.ts'
 import { type InterruptedLease, removePackingRecord } from './interrupted.ts'
 import { ResultFiles } from './parts/files.ts'
@@ -16,10 +14,9 @@ import type { WorkOptions } from './parts/options.ts'
 import { LeaseReports } from './parts/reports.ts'
 import { LeaseResults } from './parts/results.ts'
 
-interface RecoveryOptions extends Pick<WorkOptions, 'dir' | 'blobs' | 'clock' | 'report' | 'emit'> {
+interface RecoveryOptions extends Pick<WorkOptions, 'dir' | 'blobs' | 'ports' | 'clock' | 'report' | 'emit'> {
   name: JobName
   effect: Extract<WorkEffect, { type: 'stopWork' }> & { job: JobId; attempt: number }
-  meshPorts: PortRange | undefined
   maxOutputBytes: number
 }
 
@@ -45,11 +42,12 @@ export async function recoverLease(interrupted: InterruptedLease, options: Recov
     maxOutputBytes: () => options.maxOutputBytes,
     resultFolders: () => ({ ...folders, work: mounts && folders.work, wasInterrupted: true })
   })
+  let port: number | undefined
   const pack = async (): Promise<Blob | undefined> => {
     try {
       await rm(files.outputFile, { force: true })
       // Every sandbox needs a network. This one has no address and no peer.
-      await new MeshPorts(options.meshPorts).claim(
+      port = await options.ports.claim(
         async (listenPort) => await privileged.createNetwork({ name, privateKey: randomBytes(32), listenPort })
       )
       const { workDir, logDir } = files
@@ -68,6 +66,7 @@ export async function recoverLease(interrupted: InterruptedLease, options: Recov
   removePackingRecord(folder)
   await ray.stop({ destroys: false })
   await privileged.destroy(name)
+  if (port !== undefined) options.ports.release(port)
   await files.remove()
   reports.stopped({ output, log, ...(results.lost !== '' && { lost: results.lost }) })
 }

@@ -1,4 +1,5 @@
 /** Selects the runtime that executes leases on this host: the real one, or a no-op one. */
+import { MeshPorts } from '../../../network/wireguard/ports.ts'
 import { condaAccess } from '../../../lease/environment/conda/consent.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
@@ -43,7 +44,8 @@ export interface WorkContext
 export function hostWork(context: WorkContext): WorkRuntime {
   const { self, config, emit } = context
   const { interrupted } = context.host
-  const work = runtimeOf(context)
+  const ports = new MeshPorts(config.meshPorts)
+  const work = runtimeOf(context, ports)
   return {
     ...work,
     handle(effect) {
@@ -59,7 +61,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
         name,
         effect: { ...effect, job, attempt },
         dir: workFolder(config.dataDir),
-        meshPorts: config.meshPorts,
+        ports,
         maxOutputBytes: Math.min(maxOutputBytes(context), resultBytes)
       }
       // The protocol repeats a stop until it is confirmed.
@@ -81,17 +83,16 @@ function maxOutputBytes({ config, stateOf }: WorkContext): number {
 }
 
 /** Returns the real runtime if this host can run jobs. Its modules are loaded lazily, on the first lease. */
-function runtimeOf(context: WorkContext): WorkRuntime {
+function runtimeOf(context: WorkContext, ports: MeshPorts): WorkRuntime {
   const { host } = context
   const { privileged, environment } = host
   if (privileged === undefined || environment === undefined || host.missing.length > 0) return noOpWork(context)
   let loading: Promise<WorkRuntime> | undefined
   let loaded: WorkRuntime | undefined
   const load = async (): Promise<WorkRuntime> => {
-    const [{ createWork }, { RayLease }, { MeshPorts }, { ownAddresses }] = await Promise.all([
+    const [{ createWork }, { RayLease }, { ownAddresses }] = await Promise.all([
       import('../../../lease/work/work.ts'),
       import('../../../lease/runtime/lease.ts'),
-      import('../../../network/wireguard/ports.ts'),
       import('../../../network/wireguard/endpoints.ts')
     ])
     const rayHosts = new Map<string, RayHost>([
@@ -118,7 +119,7 @@ function runtimeOf(context: WorkContext): WorkRuntime {
       otherDisks: host.disks?.watched ?? [],
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),
-      ports: new MeshPorts(context.config.meshPorts),
+      ports,
       meshMode: meshModeOf(context.config, host),
       meshAddresses: () => ownAddresses(meshSettings(context.config)),
       maxOutputBytes: () => maxOutputBytes(context),
