@@ -205,7 +205,12 @@ export class PeopleNode {
   async #handshake({ peer, key }: FriendInvitation): Promise<Greeting> {
     try {
       const request = { peer, key, body: this.#greeting(), schema: GreetingSchema, timeoutMs: HANDSHAKE_TIMEOUT_MS }
-      return await askPeer(this.#options.client, request)
+      const ask = async (): Promise<Greeting> => await askPeer(this.#options.client, request)
+      // A connection that is still new can be dropped under the request. Presenting a key again is harmless.
+      return await ask().catch(async (error: unknown) => {
+        if (error instanceof TransferError && error.code === TransferErrorCode.refused) throw error
+        return await ask()
+      })
     } catch (cause) {
       const isRefused = cause instanceof TransferError && cause.code === TransferErrorCode.refused
       const problem = cause instanceof z.ZodError ? 'it sent an unexpected response' : (cause as Error).message
