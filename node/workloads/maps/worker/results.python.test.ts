@@ -275,11 +275,13 @@ test('an input in a linked folder is no result', async (t) => {
 
 test("a piece that changes a file of the job's setup ends its worker, so that no other piece sees the change", async (t) => {
   const { node, write, begin, ended, dir, output } = setUp(t)
-  node.room = 1
   const root = join(dir, '..')
+  // One worker gets both pieces. Its replacement must find room at once, since a fake job that waits never starts.
+  Object.defineProperty(node, 'room', { get: () => (existsSync(join(root, 'ran')) ? Infinity : 1) })
   const marks = Object.fromEntries([1, 2, 3, 4, 5, 6].map((job) => [join(root, `j-${job}`, 'state'), [1]]))
   write({ state: 'setup', '../dev/shm/.swarm-prepared': JSON.stringify(marks) })
-  await begin(['1..2'], ['sh', '-c', 'echo " $0" >> state; cat state', '{}'], { env: { SWARM_ROOT: root } })
+  const program = 'echo " $0" >> state; cat state; touch "$SWARM_ROOT/ran"'
+  await begin(['1..2'], ['sh', '-c', program, '{}'], { env: { SWARM_ROOT: root } })
   t.like(await ended(), { state: 'completed', done: 2 })
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'setup 1\nsetup 2\n')
   t.true(node.submitted.length > 1)
