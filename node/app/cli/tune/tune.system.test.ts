@@ -31,7 +31,7 @@ test('after Ctrl+C with --json, stdout has the state of the study, which continu
   t.true(Array.isArray(trials))
 })
 
-test('missing files of the best trial are named, and stop says that an ended study is not running', async (t) => {
+test('a trial with missing files fails and names them, and stop says that an ended study is not running', async (t) => {
   const place = makePlace(t)
   const node = await serveDouble(t, place.dataDir)
   writeFileSync(join(place.workDir, 'study.yaml'), STUDY.replace('trials: 3', 'trials: 1'))
@@ -43,8 +43,8 @@ test('missing files of the best trial are named, and stop says that an ended stu
     if (result?.providers[1] !== undefined) result.providers[1].reason = 'ckpt.pt: 600 MiB is too much'
   }
   const { code, stderr } = await swarm(['tune', 'study.yaml'], { cwd: place.workDir, env: place.env })
-  t.is(code, 0, stderr)
-  t.regex(stderr, /incomplete result: trial 0, bob: ckpt\.pt: 600 MiB is too much/)
+  t.is(code, 1, stderr)
+  t.regex(stderr, /trial 0 .*failed: incomplete result: bob: ckpt\.pt: 600 MiB is too much/)
 
   const stopped = await swarm(['tune', 'stop', 'digits'], { cwd: place.workDir, env: place.env })
   t.is(stopped.code, 0, stopped.stderr)
