@@ -4,10 +4,10 @@
  */
 import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/messages/end.ts'
 import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
+import { SEPARATE_GROUPS } from '../core/text/end-cause.ts'
 import { shellWord } from '../core/text/shell-word.ts'
 import { unsharedText } from '../core/text/unshared.ts'
 import type { JobRecord } from '../files/transfer/job-files.ts'
-import { SEPARATE_GROUPS } from '../lease/work/group-watch.ts'
 import { hasSeparateGroups } from './connected.ts'
 import type { JobResult, JobView } from './job.ts'
 

@@ -12,7 +12,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   slurm: /^--(account|comment|cpus-per-task|export|gpus-per-task|mem|ntasks|partition|signal)$/,
   'lease/environment/': /^--(find-links|hash|pre)$/,
   _swarm_sync: /^--(standalone|nnodes|rdzv-backend)$/,
-  'work/group-watch.ts': /^--standalone$/,
+  'text/end-cause.ts': /^--standalone$/,
   'fields/total.ts': /^--standalone$/,
   'git/history.ts': /^--tags$/,
   'gpu/allocation.ts': /^--pids-limit$/,

@@ -14,6 +14,9 @@ const LIMIT_NAMES: Readonly<Record<string, string>> = {
   [ReasonCode.allowance]: "the provider's allowance"
 }
 
+export const SEPARATE_GROUPS =
+  'a process group or MPI world did not connect all providers, so they worked separately. Remove single-node settings such as --standalone or localhost, start it with torchrun or mpirun, and keep PYTHONPATH. If this is intended, pass --env WORLD_SIZE=1'
+
 /** The name of the spending limit at which this node stopped the job, if it did. */
 export function reachedLimit(end: JobEnding): string | undefined {
   return end.cause === EndCause.unpaid && end.peer === '' ? ownValue(LIMIT_NAMES, end.reasonCode ?? '') : undefined

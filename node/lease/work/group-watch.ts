@@ -10,6 +10,7 @@ import { Feature, isStrict } from '../../../protocol/fit/features.ts'
 import type { Observed } from '../../../protocol/messages/end.ts'
 import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { Queue } from '../../core/queues.ts'
+import { SEPARATE_GROUPS } from '../../core/text/end-cause.ts'
 import { pause, within } from '../../core/waiting.ts'
 import { MESH_JOB_API_PORT } from '../../files/job-api/mesh-agent.ts'
 import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from '../../files/job-api/route.ts'
@@ -29,9 +30,6 @@ const MAX_BODY_BYTES = 1024
 const REFUSED_EXIT_CODE = 125
 /** As in `_swarm_slurm/agent.py`. */
 const SRUN_PORT = 20_062
-
-export const SEPARATE_GROUPS =
-  'a process group or MPI world did not connect all providers, so they worked separately. Remove single-node settings such as --standalone or localhost, start it with torchrun or mpirun, and keep PYTHONPATH. If this is intended, pass --env WORLD_SIZE=1'
 
 /**
  * `started`: a group exists. `working`: it begins its work, so the members must be connected by now. `confined`: it has
