@@ -3,7 +3,7 @@ import { basename, relative, resolve } from 'node:path'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
-import { ACCEPTED_BY, failingHazards, type Hazard } from '../../jobs/hazards.ts'
+import { ACCEPTED_BY, failingHazards, type Hazard, missingFiles } from '../../jobs/hazards.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause, ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { PROJECT_REJECTED_WARNING } from '../../core/config/project-key.ts'
@@ -166,6 +166,12 @@ export function syncLines({ sync }: Pick<JobView, 'sync'>): string {
   return sync === undefined ? '' : [sync.mode, ...sync.notes.map(plain)].join('\n')
 }
 
+/** Empty unless the result lacks files that a provider may still deliver. */
+export function lateFilesText({ job, mayGetFiles }: JobView, result: JobResult | undefined): string {
+  if (mayGetFiles !== true || missingFiles(result?.providers ?? []).length === 0) return ''
+  return `the missing files may still arrive; check with: swarm job result ${job}`
+}
+
 /** The results, the receipts, and the command that shows more. */
 export function endLines(
   sink: Sink,
@@ -174,8 +180,6 @@ export function endLines(
   receipts: readonly ReceiptJson[],
   deletion = ''
 ): string {
-  const mayStillArrive =
-    view.mayGetFiles === true && result?.providers.some(({ missing, reason }) => missing || reason !== '') === true
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
@@ -183,7 +187,7 @@ export function endLines(
     cost: costText(view),
     receipts: receiptLines(receipts, view),
     deletion,
-    later: mayStillArrive ? `the missing files may still arrive; check with: swarm job result ${view.job}` : '',
+    later: lateFilesText(view, result),
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
   })
 }

@@ -15,6 +15,7 @@ import { exampleCounts, printExampleCounts } from '../../../job-text/example-cou
 import { exitCodeOf, exitNameOf, hasRun, outcomeText } from '../../../job-text/outcome.ts'
 import {
   endLines,
+  lateFilesText,
   printDifferences,
   printFindings,
   printJobFailure,
@@ -155,8 +156,8 @@ async function printBriefResult(
   if (deletion !== '') err.line(deletion)
   if (result !== undefined && hasRun(view))
     for (const line of await writtenLines(result, err.width, namesFiles)) err.line(line)
-  if (view.mayGetFiles === true && result?.providers.some(({ missing, reason }) => missing || reason !== '') === true)
-    err.line(`the missing files may still arrive; check with: swarm job result ${job}`)
+  const lateFiles = lateFilesText(view, result)
+  if (lateFiles !== '') err.line(lateFiles)
   if (exitCode !== ExitCode.ok) err.line(err.colors.dim(`details: swarm job show ${job}`))
 }
 
