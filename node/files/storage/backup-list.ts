@@ -110,7 +110,7 @@ export function isWritable(path: string, { key, parts }: SavedFile): boolean {
   return (key ?? parts) !== undefined && pathProblem(path) === undefined
 }
 
-/** False if the file has gone, as older checkpoints did in release 0.8.0 when room was short. */
+/** False if an object of the file is gone. A stored backup's list may name objects that were deleted to make room. */
 export function isStored(objects: BackupObjects, { key, parts = [] }: SavedFile): boolean {
   return [key ?? [], parts.map(([each]) => each)].flat().every((each) => objects.sizeOf(each) !== undefined)
 }

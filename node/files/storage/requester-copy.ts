@@ -45,7 +45,7 @@ export interface RequesterCopiesOptions {
   defaultBackup?: (
     job: JobId
   ) => { afterMs: number; hasRoom: (newBytes: number, bytes: number) => Promise<boolean> } | undefined
-  /** Runs when a job has ended, after its last copy and and resolves with whether that copy may be deleted. */
+  /** Runs when a job has ended, after its last copy, and resolves with whether that copy may be deleted. */
   onEnded?: (job: JobId) => Promise<boolean>
   /** The interval of periodic copies. @default 60000 */
   copyEveryMs?: number

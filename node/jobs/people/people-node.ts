@@ -203,18 +203,19 @@ export class PeopleNode {
   }
 
   async #handshake({ peer, key }: FriendInvitation): Promise<Greeting> {
+    const isRefused = (error: unknown): boolean =>
+      error instanceof TransferError && error.code === TransferErrorCode.refused
     try {
       const request = { peer, key, body: this.#greeting(), schema: GreetingSchema, timeoutMs: HANDSHAKE_TIMEOUT_MS }
       const ask = async (): Promise<Greeting> => await askPeer(this.#options.client, request)
       // A connection that is still new can be dropped under the request. Presenting a key again is harmless.
       return await ask().catch(async (error: unknown) => {
-        if (error instanceof TransferError && error.code === TransferErrorCode.refused) throw error
+        if (isRefused(error)) throw error
         return await ask()
       })
     } catch (cause) {
-      const isRefused = cause instanceof TransferError && cause.code === TransferErrorCode.refused
       const problem = cause instanceof z.ZodError ? 'it sent an unexpected response' : (cause as Error).message
-      const message = isRefused
+      const message = isRefused(cause)
         ? 'this invitation is no longer valid, or another machine has used it: ask for a new one'
         : `your friend's machine cannot be reached (${problem}): it must be online while you join`
       throw new InvitationError(message, { cause })

@@ -79,9 +79,11 @@ export async function readWorkerBackup(
   const missing = Object.keys(leftOut)
   for (const [path, file] of Object.entries(files)) {
     if (settled.has(versionOf(path, file))) continue
-    if (file.open === 'torn') missing.push(path)
-    if (!isStored(objects, file) || (file.open === 'torn' && isReturnedByOthers(path))) missing.push(path)
-    else if (!(await hasCopy(folders, resultPathOf(path), totalBytes(objects, [file]), file.crc))) own[path] = file
+    const isTorn = file.open === 'torn'
+    const isUsable = isStored(objects, file) && !(isTorn && isReturnedByOthers(path))
+    if (isTorn || !isUsable) missing.push(path)
+    if (isUsable && !(await hasCopy(folders, resultPathOf(path), totalBytes(objects, [file]), file.crc)))
+      own[path] = file
   }
   const ownTops = new Set(Object.keys(own).map(topOf))
   // If the others have all the same files, each member has downloaded them.
