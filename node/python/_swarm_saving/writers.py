@@ -43,6 +43,10 @@ class Writer:
         return self.is_database or self.is_no_data
 
     @property
+    def only_grows(self) -> bool:
+        return not self.is_mapped and (self.is_no_data or bool(self.flags & os.O_APPEND))
+
+    @property
     def is_stream(self) -> bool:
         return self.is_always_whole or self.is_mapped or bool(self.flags & os.O_APPEND)
 

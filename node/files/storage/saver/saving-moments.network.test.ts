@@ -119,10 +119,10 @@ print(*one.problems)`
   ])
 })
 
-/** Appends to two files in turn, without any rest. */
+/** Writes to two files in turn, without any rest. Without O_APPEND, nothing shows that they only grow. */
 const RESTLESS = JSON.stringify(`
 import os
-files = [os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND) for name in "ab"]
+files = [os.open(name, os.O_WRONLY | os.O_CREAT) for name in ("a.log", "b.log")]
 print(flush=True)
 for _ in range(10**6):
     for file in files: os.write(file, b"x"); sum(range(5000))
@@ -135,10 +135,30 @@ one.start(${RESTLESS})
 seen = {}
 for _ in range(1000):
     one.look(time.monotonic(), is_urgent=True)
-    if one.saved: seen[one.saved["work/a"]["size"]] = one.saved["work/b"]["size"]
+    if one.saved: seen[one.saved["work/a.log"]["size"]] = one.saved["work/b.log"]["size"]
     if len(seen) == 5: break
 print(len(seen), all(a - b in (0, 1) for a, b in seen.items()))`
   t.deepEqual(await run(t, program, 1e8), ['5 True'])
+})
+
+test('a default backup has files that grow without a break, with the lengths of one instant', async (t) => {
+  const program = `
+one = Member("one", every_s=0.001)
+one.write("model.pt")
+one.start("""
+import os, time
+files = [os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND) for name in "abc"]
+print(flush=True)
+for _ in range(10**6):
+    for file in files: os.write(file, b"x"); time.sleep(0.0002)
+""")
+seen = set()
+for _ in range(200):
+    one.look(time.monotonic(), is_urgent=True)
+    if "work/c" in one.saved: seen.add(tuple(one.saved[f"work/{name}"]["size"] for name in "abc"))
+    if len(seen) == 20: break
+print(len(seen), all(c + 1 >= a >= b >= c for a, b, c in seen), "work/model.pt" in one.saved)`
+  t.deepEqual(await run(t, program, 1e8), ['20 True True'])
 })
 
 test('a pause ends when its saver is killed, touches nobody else, and is not repeated soon', async (t) => {
