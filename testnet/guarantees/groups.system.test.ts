@@ -64,7 +64,16 @@ const ROWS: Row[] = [
     [`${mpi}, SWARM_MPI=local`, mpi, '--per-node --env SWARM_MPI=local', 'mpirun -n 1 ./world slow', 'right']
   ]),
   ['mpich on one provider', 'mpich', '', 'mpirun -ppn 2 -n 2 ./world slow', 'wrong'],
-  ['openmpi on one provider', 'openmpi', '', 'mpirun --map-by slot:OVERSUBSCRIBE -H rank0:2 -n 2 ./world slow', 'wrong']
+  // One of them is not the lead, and runs no program of its own.
+  ...['rank0', 'rank1'].map(
+    (host): Row => [
+      `openmpi on ${host}`,
+      'openmpi',
+      '',
+      `mpirun --map-by slot:OVERSUBSCRIBE -H ${host}:2 -n 2 ./world slow`,
+      'wrong'
+    ]
+  )
 ]
 
 let stage: Stage

@@ -50,6 +50,7 @@ export class GroupWatch {
   readonly #options: GroupWatchOptions
   readonly #samples = new Queue()
   readonly #reached = new Set<PeerId>()
+  #launchWatch: Promise<void> | undefined
   #isWatching = false
   #hasGroup = false
   #isConfined = false
@@ -87,9 +88,10 @@ export class GroupWatch {
     return { ...outcome, ...reason, exitCode: REFUSED_EXIT_CODE, signal: '' }
   }
 
-  /** Notes a connection that no sample has to find. */
-  reach(peer: PeerId): void {
-    if (peer !== this.#options.self) this.#reached.add(peer)
+  /** Another member's `mpirun` has connected. Its ranks run outside this member's program, if that has one at all. */
+  launchedBy(launcher: PeerId, ended: AbortSignal): void {
+    this.#reach(launcher)
+    this.#launchWatch ??= this.#watch(ended).catch(() => {})
   }
 
   /** The process waits for the answer, so even the shortest group is sampled while it has its connections. */
@@ -122,6 +124,10 @@ export class GroupWatch {
     }
   }
 
+  #reach(peer: PeerId): void {
+    if (peer !== this.#options.self) this.#reached.add(peer)
+  }
+
   #isSettled(): boolean {
     return this.#hasGroup && this.#reached.size >= this.#options.network.members.length - 1
   }
@@ -131,11 +137,11 @@ export class GroupWatch {
     await this.#samples.run(async () => {
       const sample = await within(SAMPLE_TIMEOUT_MS, activity()).catch(() => undefined)
       // Without a sample, nobody knows that a connection is missing.
-      if (sample === undefined) for (const { peer } of network.members) this.reach(peer)
+      if (sample === undefined) for (const { peer } of network.members) this.#reach(peer)
       this.#hasGroup ||= sample?.group !== undefined
       this.#isConfined ||= sample?.group === 'confined'
       for (const { peer, ports } of network.connections(sample?.sockets ?? []))
-        if (ports.every(isProgramPort)) this.reach(peer)
+        if (ports.every(isProgramPort)) this.#reach(peer)
     })
   }
 }

@@ -139,7 +139,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const mpi = new LeaseMpi({
     ...context,
     network,
-    onLaunch: (launcher) => group.reach(launcher),
+    onLaunch: (launcher) => group.launchedBy(launcher, signals.ended),
     openShell: async () => await attachments.open('shell', signals.ended)
   })
   const program: LeaseProgram = new LeaseProgram({
