@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { JOB, OTHER, SELF } from '../http/_samples.ts'
 import type { Outcome } from '../../../protocol/messages/messages.ts'
 import { markAsStderr } from '../../files/logs/log-marks.ts'
-import { makePlace, serveDouble, swarm } from './_harness.ts'
+import { makePlace, serveDouble, start, swarm } from './_harness.ts'
 import { FUNNEL, MEMBERS, outcome, PLAN, play } from './_play.ts'
 
 const LOG =
@@ -49,6 +49,16 @@ test("a script's pipe gets the bytes of a program on one provider, and its stder
   t.deepEqual({ code, stdout }, { code: 0, stdout: '1,2\r\n3,4' }, stderr)
   t.regex(stderr, /^slow$/m)
   t.like(node.calls.findLast(([name]) => name === 'submit')?.[1], { marksStderr: true })
+})
+
+test("a script's pipe gets no names from a job on several providers", async (t) => {
+  const place = placeApart(t)
+  const node = await serveDouble(t, place.dataDir)
+  node.onSubmit = () => play(node, outcome({}), '1,2\n3,4\n')
+  const within = ['sh', '-c', '"$@" | cat', 'sh']
+  const { ended } = start(['run', '--nodes', '2', '--', 'predict'], { cwd: place.workDir, env: place.env, within })
+  const { stdout, stderr } = await ended
+  t.is(stdout, '1,2\n3,4\n', stderr)
 })
 
 test('steps of which the command has not heard when the job ends are shown all the same', async (t) => {

@@ -279,14 +279,14 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
 }
 
 /**
- * Whether stdout goes elsewhere than stderr, as in `> scores.csv`. It then gets what the local command would print. In
- * a script, the pipe of a job with several providers is taken for a log, which needs their names.
+ * Whether stdout goes elsewhere than stderr, as in `> scores.csv`. It then gets what the local command would print. A
+ * socket, as of a service manager, takes the output of several providers as a log, which needs their names.
  */
 function isStdoutKept(isOneProgram: boolean): boolean {
   const out = fstatSync(1, { bigint: true })
   const err = fstatSync(2, { bigint: true })
   if (isatty(1) || (out.dev === err.dev && out.ino === err.ino)) return false
-  return isOneProgram || out.isFile() || isatty(2)
+  return isOneProgram || !out.isSocket() || isatty(2)
 }
 
 /**
