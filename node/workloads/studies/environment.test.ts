@@ -5,12 +5,12 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import test from 'ava'
 import { ensureOptuna } from './environment.ts'
 
-/** Plays a Python: it describes itself, and when it shall make an environment, it makes the folder and never ends. */
+/** Plays a Python: it describes itself, and when it shall make an environment, it makes a temporary folder and never ends. */
 const PYTHON = `#!/bin/sh
 if [ "$2" = -c ]; then
   echo '{"executable":"'"$0"'","basePrefix":"/","version":"3.12.0","minor":"3.12","arch":"none","venv":true}'
 else
-  mkdir -p "$4" && exec sleep 600
+  mkdir "$TMPDIR/pip-unpack" && exec sleep 600
 fi
 `
 
@@ -21,8 +21,8 @@ test('a build that is cancelled leaves nothing behind', async (t) => {
   writeFileSync(python, PYTHON, { mode: 0o755 })
   const needed = new AbortController()
   const made = ensureOptuna({ dataDir, python, onProgress: () => {}, signal: needed.signal })
-  const building = (): string[] => globSync(join(dataDir, 'environments', '.building-*'))
-  while (building().length === 0) await yieldToEventLoop()
+  const building = (pattern = ''): string[] => globSync(join(dataDir, 'environments', '.building-*', pattern))
+  while (building('pip-unpack').length === 0) await yieldToEventLoop()
   needed.abort(new Error('stopped'))
   await t.throwsAsync(made, { message: 'stopped' })
   t.deepEqual(building(), [])

@@ -82,11 +82,12 @@ async function build(
   try {
     await mkdir(root, { recursive: true })
     await removeAbandoned(root)
+    await mkdir(folder, { recursive: true })
     onProgress(`creating a Python environment with Optuna ${OPTUNA_VERSION} for the searcher`)
-    await run(python, ['-I', '-m', 'venv', folder], signal)
+    await run(python, ['-I', '-m', 'venv', folder], folder, signal)
     const interpreter = join(folder, 'bin', 'python')
     const flags = '--no-input --disable-pip-version-check --retries 2 --progress-bar off --only-binary=:all:'.split(' ')
-    await run(interpreter, ['-I', '-m', 'pip', 'install', ...flags, ...PACKAGES], signal)
+    await run(interpreter, ['-I', '-m', 'pip', 'install', ...flags, ...PACKAGES], folder, signal)
     await rm(join(root, key), { recursive: true, force: true })
     await moveIntoPlace(folder, join(root, key))
     return join(root, key, 'bin', 'python')
@@ -96,9 +97,11 @@ async function build(
   }
 }
 
-async function run(file: string, args: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+/** @param folder takes the temporary files, which a cancelled pip does not remove */
+async function run(file: string, args: string[], folder: string, signal: AbortSignal | undefined): Promise<void> {
   try {
-    await execa(file, args, { stdin: 'ignore', all: true, ...(signal === undefined ? {} : { cancelSignal: signal }) })
+    const env = { TMPDIR: folder }
+    await execa(file, args, { stdin: 'ignore', all: true, env, ...(signal && { cancelSignal: signal }) })
   } catch (cause) {
     signal?.throwIfAborted()
     const output = String((cause as ExecaError).all ?? (cause as Error).message)
