@@ -17,7 +17,7 @@ import { readStepsFile } from '../submit/pipeline/steps-file.ts'
 const PRIVATE = { only: 'mine', needs: { forget: true } }
 const PROGRAM = '-e TOKEN=canary -- python train.py'
 const JOB = '{command: python train.py, env: {TOKEN: canary}}'
-const STUDY = `name: studied\nmetric: loss\nmode: min\ntrials: 1\nspace: {x: {type: choice, values: [1]}}\njob: ${JOB}`
+const STUDY = `name: studied\nmetric: loss\nmode: min\ntrials: 1\nsearcher: random\nspace: {x: {type: choice, values: [1]}}\njob: ${JOB}`
 
 async function typed(
   place: Pick<BesideStranger, 'cwd' | 'env'>,

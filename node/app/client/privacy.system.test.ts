@@ -24,6 +24,7 @@ test('the TypeScript client warns once, and restricts jobs, maps, studies and se
     ...named('studied'),
     job,
     metric: 'loss',
+    searcher: 'random',
     mode: 'min',
     trials: 1,
     space: { x: { type: 'choice', values: [1] } }

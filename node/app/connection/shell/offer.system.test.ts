@@ -46,7 +46,7 @@ const COMMANDS: Array<{ line: string; file?: string }> = [
   { line: 'run FLAGS @.yaml', file: `steps:\n  @: ${JOB}` },
   {
     line: 'tune FLAGS @.yaml',
-    file: `name: @\nmetric: loss\nmode: min\ntrials: 1\nspace: {x: {type: choice, values: [1]}}\njob: ${JOB}`
+    file: `name: @\nmetric: loss\nmode: min\ntrials: 1\nsearcher: random\nspace: {x: {type: choice, values: [1]}}\njob: ${JOB}`
   },
   { line: `map FLAGS --name @ 1..2 ${PROGRAM} {}` },
   { line: `serve FLAGS --name @ ${PROGRAM}` },

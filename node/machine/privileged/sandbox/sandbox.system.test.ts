@@ -36,14 +36,9 @@ real(
     const all = await sandboxes.sh(name, 'grep -hE "^Cap(Prm|Eff):" /proc/[0-9]*/status | cut -f2 | sort -u')
     t.is(all.output, `${'0'.repeat(16)}\n`, "not even root's processes in the sandbox have a capability")
 
-    const pids = await sandboxes.sh(name, 'for d in /proc/[0-9]*; do echo ${d#/proc/}; done')
-    t.true(
-      pids.output
-        .split('\n')
-        .filter((line) => line !== '')
-        .map(Number)
-        .every((pid) => pid < 100)
-    )
+    const programs = (await sandboxes.sh(name, 'cat /proc/[0-9]*/comm')).output.trim().split('\n')
+    t.true(programs.includes('sh') && programs.length < 10, programs.join())
+    t.false(programs.includes(readFileSync('/proc/self/comm', 'utf8').trim()), programs.join())
     const files = await sandboxes.sh(
       name,
       'ls -A /home /root /etc/shadow /var/lib; ls /work; cat /etc/hosts; cat /proc/1/environ; ls /sys; echo /sys/class/* /sys/class/net/*; ls -ld /ray /tmp /dev/shm; df /tmp /dev/shm | tail -2'
