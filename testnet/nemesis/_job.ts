@@ -22,6 +22,8 @@ const DEFAULT_BACKUP_WITHIN_MS = 180_000
 const NOTICED_WITHIN_MS = 75_000
 const LEASE_POLL_MS = 100
 const REQUEST_MS = 20_000
+/** Some programs report only every few steps. */
+const ALMOST_ALL = 0.99
 
 export interface Outcome extends Judgement {
   line: string
@@ -244,7 +246,10 @@ export class TrialJob {
     const since = Date.now()
     await this.#until('progress', async () => {
       await this.#readLog()
-      return this.#reports('done').filter(({ at }) => at > since).length >= reports
+      const done = this.#reports('done')
+      // While slower jobs of its round restart, a program can reach its last step, where it waits.
+      const isAtEnd = done.some(({ step }) => step >= ALMOST_ALL * this.#trial.program.count)
+      return isAtEnd || done.filter(({ at }) => at > since).length >= reports
     })
   }
 
