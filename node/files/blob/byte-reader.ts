@@ -41,9 +41,8 @@ export class ByteReader {
         }
         if (!(await this.#next())) throw new BlobError(BlobErrorCode.cut, 'the answer ended early')
       }
-      const part = this.#buffered.subarray(0, length - filled)
+      const part = this.#take(length - filled)
       bytes.set(part, filled)
-      this.#buffered = this.#buffered.subarray(part.length)
       filled += part.length
     }
     return bytes
@@ -51,7 +50,7 @@ export class ByteReader {
 
   /** Reads a big-endian 32-bit unsigned integer. */
   async uint32(): Promise<number> {
-    const [a = 0, b = 0, c = 0, d = 0] = await this.bytes(4)
+    const [a = 0, b = 0, c = 0, d = 0] = this.#buffered.length >= 4 ? this.#take(4) : await this.bytes(4)
     return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0
   }
 
@@ -84,6 +83,13 @@ export class ByteReader {
   async end(): Promise<void> {
     if (this.#buffered.length > 0 || (await this.#next()))
       throw new BlobError(BlobErrorCode.malformed, 'the answer has more bytes than were asked for')
+  }
+
+  /** Consumes buffered bytes, which stay valid only until the next read. */
+  #take(maxLength: number): Uint8Array {
+    const part = this.#buffered.subarray(0, maxLength)
+    this.#buffered = this.#buffered.subarray(part.length)
+    return part
   }
 
   async #next(): Promise<boolean> {

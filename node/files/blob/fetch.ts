@@ -10,14 +10,14 @@
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { FetchTracker } from './fetch-tracker.ts'
 import type { FetchOptions, FetchProgress } from './fetch-types.ts'
-import { sha256Sync } from './file-io.ts'
+import { isSmall, sha256Sync } from './file-io.ts'
 import { returnBuffer } from './buffer-pool.ts'
 import { Schedule } from './schedule.ts'
 import { SourceState } from './source-state.ts'
 import type { BlobSource, ReceivedChunk } from './source.ts'
 
-/** Maximum concurrent requests to one source. */
-const MAX_REQUESTS_PER_SOURCE = 4
+/** How many small chunks of one request are written at the same time. */
+const MAX_SMALL_WRITES = 8
 /** How often the fetch checks for late chunks. */
 const TICK_MS = 200
 /** A fetch fails after this long without progress, even if the sources might still obtain the missing chunks. */
@@ -127,7 +127,7 @@ export class BlobFetch {
   #sendRequests(): void {
     if (this.#ended.signal.aborted) return
     for (const state of this.#sources.values()) {
-      while (state.state === 'active' && state.reads < MAX_REQUESTS_PER_SOURCE) {
+      while (state.takesRequests) {
         const batch = this.#schedule.take(state.id, this.#now())
         if (batch.length === 0) break
         void this.#read(state, batch)
@@ -141,8 +141,9 @@ export class BlobFetch {
     try {
       await state.read(batch, async (chunk) => {
         verifications.push(this.#onChunk(state, chunk))
-        // One chunk is verified while the next arrives. More would pile up if the disk is slow.
-        if (verifications.length > 1) await verifications.shift()
+        // One large chunk is written while the next arrives. More would pile up if the disk is slow.
+        const maxWrites = isSmall(chunk.bytes?.length ?? 0) ? MAX_SMALL_WRITES : 1
+        while (verifications.length > maxWrites) await verifications.shift()
       })
     } finally {
       await Promise.all(verifications)
@@ -167,10 +168,7 @@ export class BlobFetch {
       returnBuffer(bytes)
       this.#schedule.settle(index)
     }
-    this.#guarded(() => {
-      if (this.#schedule.isDone) return this.#finish()
-      this.#sendRequests()
-    })
+    if (this.#schedule.isDone) this.#guarded(() => this.#finish())
   }
 
   async #verify(state: SourceState, index: number, bytes: Uint8Array<ArrayBuffer>): Promise<void> {

@@ -1,7 +1,7 @@
 /** Helpers for blob files: exact reads, hashing, and an actionable error for a full disk. */
 import { hash, subtle } from 'node:crypto'
-import type { FileHandle } from 'node:fs/promises'
 import type { Digest } from '../../../protocol/messages/messages.ts'
+import type { ReadableFile } from '../../core/disk/file-bytes.ts'
 import { takeBuffer } from './buffer-pool.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 
@@ -13,7 +13,7 @@ const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT', 'EFBIG']
  * file ends first.
  */
 export async function readExactly(
-  handle: FileHandle,
+  handle: ReadableFile,
   at: number,
   length: number
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
@@ -38,15 +38,19 @@ export function asDiskError(cause: unknown): never {
   )
 }
 
-/** Below this size, dispatching to the thread pool takes longer than hashing. */
-const MIN_ASYNC_HASH_BYTES = 64 * 1024
+/** Below this size, dispatching to the thread pool takes longer than reading, writing or hashing. */
+const SMALL_BYTES = 64 * 1024
+
+export function isSmall(bytes: number): boolean {
+  return bytes < SMALL_BYTES
+}
 
 /**
  * Returns the SHA-256 as hex digits, at 900 MB/s with hardware SHA instructions. Runs in the thread pool, at the cost
  * of a copy. Use it when reading whole files, to keep the main thread free.
  */
 export async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<Digest> {
-  if (bytes.length < MIN_ASYNC_HASH_BYTES) return sha256Sync(bytes)
+  if (isSmall(bytes.length)) return sha256Sync(bytes)
   return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex')
 }
 

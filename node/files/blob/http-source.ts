@@ -8,7 +8,7 @@ import { sourceError } from './errors.ts'
 import { MeshConnection } from './mesh-connection.ts'
 import { MAX_ENCODED_BYTES, MAX_MANIFEST_BYTES } from './manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from './source.ts'
-import { receiveChunks, peerReplyError, writeRanges } from './wire.ts'
+import { PEER_LIMITS, receiveChunks, peerReplyError, writeRanges } from './wire.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { tryParseJsonObject, stringOrEmpty } from '../../core/text/json.ts'
 
@@ -35,6 +35,7 @@ export interface HttpSourceOptions {
 export class HttpSource implements BlobSource {
   readonly id: string
   readonly isComplete: boolean
+  readonly limits = { ...PEER_LIMITS, requests: MAX_CONNECTIONS }
   #connect: () => Promise<Socket>
   #slots = new Semaphore(MAX_CONNECTIONS)
   #connections = new Set<MeshConnection>()

@@ -5,8 +5,8 @@
 
 /** Time constant of the moving average. */
 const AVERAGE_MS = 1000
-/** Shorter intervals are not measured, since the chunks of one read arrive in bursts. */
-const MIN_INTERVAL_MS = 100
+/** The chunks of one read can arrive at the same time. */
+const MIN_INTERVAL_MS = 0.001
 /**
  * The request window covers this much transfer time, or three round trips if that is longer, so that the measured rate
  * can still grow.
@@ -17,98 +17,96 @@ const WINDOW_ROUND_TRIPS = 3
 const MAX_WINDOW_BYTES = 24 * 1024 * 1024
 /** Assumed rate of a source that has not sent anything yet. */
 const GUESS_BYTES_PER_MS = 1000
+/** Small chunks arrive in bursts, so a source is not stalled just because the next one is overdue. */
+const BURST_BYTES = 1024 * 1024
+
+interface Request {
+  atMs: number
+  /** The bytes that were requested before this chunk, since the first request. */
+  offset: number
+}
 
 /** Times are monotonic ms. Chunks arrive in the order of their requests. */
 export class ThroughputEstimator {
   /** Requested chunks that have not arrived, in order. */
-  readonly asked: number[] = []
+  #requests = new Map<number, Request>()
   #lengths: readonly number[]
+  #firstWindowBytes: number
   #pendingBytes = 0
+  #requestedBytes = 0
   /** Bytes per ms; 0 before the first chunk. */
   #rate = 0
+  /** The total weight of the measurements in `#rate`. It grows from 0 to 1, so the first ones count in full. */
+  #weight = 0
   #roundTripMs = Infinity
-  #sampleStartMs = 0
-  #sampleBytes = 0
   /** When the source last sent data, or received a request while idle. */
   #lastActiveMs = 0
 
-  constructor(lengths: readonly number[]) {
+  /** @param firstWindowBytes the window until the first chunk arrives */
+  constructor(lengths: readonly number[], firstWindowBytes: number) {
     this.#lengths = lengths
+    this.#firstWindowBytes = firstWindowBytes
   }
 
-  /** Whether the source is fast enough for requests of several chunks. */
-  isFast(length: number, batchSize: number): boolean {
-    return this.#windowBytes() >= length * batchSize
+  /** Requested chunks that have not arrived, in order. */
+  get asked(): number[] {
+    return [...this.#requests.keys()]
   }
 
-  /** Whether one more chunk may be requested. Two are always allowed, so that the source is not idle between them. */
-  hasRoom(length: number): boolean {
-    return this.asked.length < 2 || this.#pendingBytes + length <= this.#windowBytes()
+  /** How many bytes may be pending. */
+  get windowBytes(): number {
+    if (this.#rate === 0) return this.#firstWindowBytes
+    return Math.min(MAX_WINDOW_BYTES, this.#rate * Math.max(WINDOW_MS, WINDOW_ROUND_TRIPS * this.#roundTripMs))
+  }
+
+  /** Whether this much more may be requested. Two chunks are always allowed, so that the source is not idle between them. */
+  hasRoom(bytes: number): boolean {
+    return this.#requests.size < 2 || this.#pendingBytes + bytes <= this.windowBytes
   }
 
   request(index: number, nowMs: number): void {
-    if (this.asked.length === 0) {
-      this.#sampleStartMs = nowMs
-      this.#sampleBytes = 0
-      this.#lastActiveMs = nowMs
-    }
-    this.asked.push(index)
+    if (this.#requests.size === 0) this.#lastActiveMs = nowMs
+    this.#requests.set(index, { atMs: nowMs, offset: this.#requestedBytes })
+    this.#requestedBytes += this.#lengths[index]!
     this.#pendingBytes += this.#lengths[index]!
   }
 
   /** Records the arrival of a chunk, valid or not. Returns whether it was requested. */
   received(index: number, nowMs: number): boolean {
-    if (!this.forget(index)) return false
+    const request = this.#requests.get(index)
+    if (request === undefined) return false
+    this.forget(index)
+    this.#roundTripMs = Math.min(this.#roundTripMs, nowMs - request.atMs)
+    // Each measurement counts by its duration, so a burst of chunks weighs as much as the time that it took.
+    const ms = Math.max(MIN_INTERVAL_MS, nowMs - this.#lastActiveMs)
+    const weight = 1 - Math.exp(-ms / AVERAGE_MS)
+    this.#weight += weight * (1 - this.#weight)
+    this.#rate += (weight / this.#weight) * (this.#lengths[index]! / ms - this.#rate)
     this.#lastActiveMs = nowMs
-    this.#sampleBytes += this.#lengths[index]!
-    const ms = nowMs - this.#sampleStartMs
-    if (this.#rate === 0) {
-      this.#roundTripMs = ms
-      this.#rate = this.#sampleBytes / Math.max(ms, 0.01)
-    } else if (ms >= MIN_INTERVAL_MS) {
-      const weight = 1 - Math.exp(-ms / AVERAGE_MS)
-      this.#rate += weight * (this.#sampleBytes / ms - this.#rate)
-      this.#roundTripMs = Math.min(this.#roundTripMs, ms)
-    } else return true
-    this.#sampleStartMs = nowMs
-    this.#sampleBytes = 0
     return true
   }
 
   /** Removes a chunk from the pending requests. Returns whether it was requested. */
   forget(index: number): boolean {
-    const position = this.asked.indexOf(index)
-    if (position < 0) return false
-    this.asked.splice(position, 1)
+    if (!this.#requests.delete(index)) return false
     this.#pendingBytes -= this.#lengths[index]!
     return true
   }
 
   /** Time until a chunk arrives, or would if it were requested now. The estimate grows while the source is stalled. */
   etaMs(index: number, nowMs: number): number {
-    let bytes = 0
-    let isRequested = false
-    for (const each of this.asked) {
-      bytes += this.#lengths[each]!
-      isRequested = each === index
-      if (isRequested) break
-    }
-    if (!isRequested) bytes += this.#lengths[index]!
-    return bytes / this.#rateNow(nowMs)
+    const offset = this.#requests.get(index)?.offset ?? this.#requestedBytes
+    const bytesAhead = Math.max(0, this.#pendingBytes - (this.#requestedBytes - offset))
+    return (bytesAhead + this.#lengths[index]!) / this.#rateNow(nowMs)
   }
 
   #rateNow(nowMs: number): number {
     const rate = this.#rate === 0 ? GUESS_BYTES_PER_MS : this.#rate
-    const next = this.asked[0]
+    const [next] = this.#requests.keys()
     if (next === undefined) return rate
     const idleMs = nowMs - this.#lastActiveMs
-    const length = this.#lengths[next]!
-    // The source counts as stalled after twice the time that the next chunk should take.
-    return idleMs > (2 * length) / rate ? length / idleMs : rate
-  }
-
-  #windowBytes(): number {
-    const ms = Number.isFinite(this.#roundTripMs) ? Math.max(WINDOW_MS, WINDOW_ROUND_TRIPS * this.#roundTripMs) : 0
-    return Math.min(MAX_WINDOW_BYTES, this.#rate * ms)
+    const bytes = Math.max(this.#lengths[next]!, Math.min(this.#pendingBytes, BURST_BYTES))
+    // The source counts as stalled after twice the time that these bytes should take.
+    return idleMs > (2 * bytes) / rate ? bytes / idleMs : rate
   }
 }

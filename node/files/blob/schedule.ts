@@ -5,9 +5,11 @@
  */
 import type { Bitfield } from './bitfield.ts'
 import { ThroughputEstimator } from './pace.ts'
+import { DEFAULT_LIMITS, type RequestLimits } from './source.ts'
 
-/** Maximum chunks in one request to a fast source. */
-export const MAX_CHUNKS_PER_REQUEST = 4
+/** A request takes this share of the source's window, so that others are under way when it ends. */
+const REQUEST_SHARE = 0.25
+const MAX_REQUEST_BYTES = 4 * 1024 * 1024
 /** The rarest chunk is chosen among this many that are next in order. */
 const LOOKAHEAD = 32
 /**
@@ -37,6 +39,7 @@ interface Source {
   have: Bitfield
   /** Whether the source may get more chunks. */
   grows: boolean
+  limits: RequestLimits
   /** Estimates the source's throughput. Its `asked` lists the chunks that are pending at this source. */
   pace: ThroughputEstimator
 }
@@ -74,9 +77,10 @@ export class Schedule {
     return this.#requestedFrom.size + this.#verifying.size
   }
 
-  addSource(id: string, have: Bitfield, grows: boolean): void {
+  addSource(id: string, have: Bitfield, grows: boolean, limits = DEFAULT_LIMITS): void {
     this.removeSource(id)
-    this.#sources.set(id, { have, grows, pace: new ThroughputEstimator(this.#options.lengths) })
+    const pace = new ThroughputEstimator(this.#options.lengths, limits.firstWindowBytes)
+    this.#sources.set(id, { have, grows, limits, pace })
     this.#adjustSourceCounts(have, 1)
   }
 
@@ -103,7 +107,7 @@ export class Schedule {
   /** Cancels the given chunk requests to a source, or all of them if `chunks` is omitted. */
   release(id: string, chunks?: readonly number[]): void {
     const pace = this.#sources.get(id)?.pace
-    for (const index of chunks ?? pace?.asked.slice() ?? []) {
+    for (const index of chunks ?? pace?.asked ?? []) {
       if (pace?.forget(index) === true) this.#removeRequest(id, index)
     }
   }
@@ -127,17 +131,20 @@ export class Schedule {
   take(id: string, nowMs: number): number[] {
     const source = this.#sources.get(id)
     if (source === undefined) return []
+    const { pace, limits } = source
+    const maxBytes = Math.min(MAX_REQUEST_BYTES, REQUEST_SHARE * pace.windowBytes)
+    if (!pace.hasRoom(maxBytes)) return []
     const batch: number[] = []
-    for (;;) {
-      const index = this.#pick(id, source, nowMs)
-      if (index === undefined) return batch
+    let bytes = 0
+    for (const index of this.#picks(id, source, nowMs)) {
       const length = this.#options.lengths[index]!
-      if (!source.pace.hasRoom(length)) return batch
-      source.pace.request(index, nowMs)
+      if (!pace.hasRoom(length) || (bytes > 0 && bytes + length > maxBytes)) break
+      pace.request(index, nowMs)
       this.#requestedFrom.set(index, [...(this.#requestedFrom.get(index) ?? []), id])
-      batch.push(index)
-      if (batch.length === MAX_CHUNKS_PER_REQUEST || !source.pace.isFast(length, MAX_CHUNKS_PER_REQUEST)) return batch
+      bytes += length
+      if (batch.push(index) === limits.chunks) break
     }
+    return batch
   }
 
   /**
@@ -171,35 +178,33 @@ export class Schedule {
     this.#sourceCounts[index]! -= 1
   }
 
-  #pick(id: string, source: Source, nowMs: number): number | undefined {
-    return (
-      this.#pickUrgent(id, source, nowMs) ??
-      this.#pickLate(id, source, nowMs) ??
-      this.#pickNext(source) ??
-      this.#pickDuplicate(id, source, nowMs)
-    )
+  /** The chunks to request from a source, best first. The caller requests each before it takes the next. */
+  *#picks(id: string, source: Source, nowMs: number): Generator<number> {
+    const hasOthers = this.#sources.size > 1
+    yield* this.#urgentPicks(id, source, nowMs)
+    if (hasOthers) yield* this.#latePicks(id, source, nowMs)
+    for (let index = this.#pickNext(source); index !== undefined; index = this.#pickNext(source)) yield index
+    if (hasOthers) yield* this.#duplicatePicks(id, source, nowMs)
   }
 
-  #pickUrgent(id: string, source: Source, nowMs: number): number | undefined {
+  *#urgentPicks(id: string, source: Source, nowMs: number): Generator<number> {
     const { have } = this.#options
-    for (const range of this.#urgent) {
-      while (range.first < range.end && have.has(range.first)) range.first += 1
-      for (let index = range.first; index < range.end; index++) {
-        if (this.#needsRequest(index) && source.have.has(index)) return index
-        if (this.#isFaster(id, source, index, nowMs, FASTER_SHARE)) return index
+    for (const range of this.#urgent) while (range.first < range.end && have.has(range.first)) range.first += 1
+    this.#urgent = this.#urgent.filter(({ first, end }) => first < end)
+    for (const { first, end } of this.#urgent) {
+      for (let index = first; index < end; index++) {
+        const isUnrequested = this.#needsRequest(index) && source.have.has(index)
+        if (isUnrequested || this.#isFaster(id, source, index, nowMs, FASTER_SHARE)) yield index
       }
     }
-    this.#urgent = this.#urgent.filter(({ first, end }) => first < end)
-    return undefined
   }
 
-  /** A pending chunk before the cursor whose source is much too slow. */
-  #pickLate(id: string, source: Source, nowMs: number): number | undefined {
+  /** The pending chunks before the cursor whose source is much too slow. */
+  *#latePicks(id: string, source: Source, nowMs: number): Generator<number> {
     for (const [index, sourceIds] of this.#requestedFrom) {
-      if (index >= this.#cursor || sourceIds.length > 1) continue
-      if (this.#expectedMs(index, nowMs) > LATE_MS && this.#isFaster(id, source, index, nowMs, LATE_SHARE)) return index
+      if (index >= this.#cursor || sourceIds.length > 1 || sourceIds[0] === id) continue
+      if (this.#expectedMs(index, nowMs) > LATE_MS && this.#isFaster(id, source, index, nowMs, LATE_SHARE)) yield index
     }
-    return undefined
   }
 
   /**
@@ -208,7 +213,7 @@ export class Schedule {
   #pickNext(source: Source): number | undefined {
     const { lengths, random } = this.#options
     while (this.#cursor < lengths.length && !this.#needsRequest(this.#cursor)) this.#cursor += 1
-    const isRandom = this.isShared || [...this.#sources.values()].some(({ grows }) => grows)
+    const isRandom = this.isShared || this.#sources.values().some(({ grows }) => grows)
     let best: number | undefined
     let candidateCount = 0
     let tieCount = 0
@@ -220,22 +225,20 @@ export class Schedule {
       if (rarityGain < 0 || (rarityGain === 0 && !isRandom)) continue
       tieCount = rarityGain > 0 ? 1 : tieCount + 1
       if (rarityGain > 0 || random() * tieCount < 1) best = index
+      // None is rarer than a chunk that only this source has.
+      if (!isRandom && this.#sourceCounts[index] === 1) break
     }
     return best
   }
 
-  /** The chunk pending at other sources that would arrive last. */
-  #pickDuplicate(id: string, source: Source, nowMs: number): number | undefined {
-    let best: number | undefined
-    let bestMs = 0
-    for (const index of this.#requestedFrom.keys()) {
-      const ms = this.#expectedMs(index, nowMs)
-      if (ms > bestMs && this.#isFaster(id, source, index, nowMs, FASTER_SHARE)) {
-        best = index
-        bestMs = ms
-      }
-    }
-    return best
+  /** The chunks pending at other sources, beginning with the one that would arrive last. */
+  *#duplicatePicks(id: string, source: Source, nowMs: number): Generator<number> {
+    const isFaster = (index: number): boolean => this.#isFaster(id, source, index, nowMs, FASTER_SHARE)
+    const candidates = [...this.#requestedFrom.keys()]
+      .filter(isFaster)
+      .map((index) => ({ index, ms: this.#expectedMs(index, nowMs) }))
+    // Each request makes this source's queue longer.
+    for (const { index } of candidates.sort((a, b) => b.ms - a.ms)) if (isFaster(index)) yield index
   }
 
   /** Whether this source would deliver a pending chunk within `share` of its currently expected time. */

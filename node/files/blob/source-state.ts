@@ -1,11 +1,12 @@
 /** The state of one source during a fetch: which chunks it has, whether it is usable, and when to retry it. */
+import { setMaxListeners } from 'node:events'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode, sourceError } from './errors.ts'
 import type { SourceProgress } from './fetch-types.ts'
 import type { Chunk } from './manifest.ts'
 import type { Schedule } from './schedule.ts'
-import type { BlobSource, ReceivedChunk } from './source.ts'
+import { type BlobSource, DEFAULT_LIMITS, type ReceivedChunk, type RequestLimits } from './source.ts'
 
 /** The delay between retries. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 200
@@ -30,8 +31,6 @@ export interface SourceContext {
 export class SourceState {
   readonly id: string
   state: SourceProgress['state'] = 'waiting'
-  /** The number of requests in flight. */
-  reads = 0
   /** Bytes received, including corrupt ones. */
   received = 0
   /** The last error from this source. */
@@ -42,6 +41,9 @@ export class SourceState {
   onChunks: () => void = () => {}
   onDropped: (reason: string, isFinal: boolean) => void = () => {}
   #source: BlobSource
+  #limits: RequestLimits
+  /** The number of requests in flight. */
+  #reads = 0
   #context: SourceContext
   #stop = new AbortController()
   #signal: AbortSignal
@@ -53,14 +55,21 @@ export class SourceState {
   constructor(source: BlobSource, context: SourceContext) {
     this.id = source.id
     this.#source = source
+    this.#limits = source.limits ?? DEFAULT_LIMITS
     this.#context = context
     this.grows = source.isComplete !== true
     this.#signal = AbortSignal.any([this.#stop.signal, context.end])
+    // Each request listens to it.
+    setMaxListeners(0, this.#signal)
     this.#signal.addEventListener('abort', () => clearTimeout(this.#timer), { once: true })
   }
 
   get isAlive(): boolean {
     return this.state === 'active' || this.state === 'waiting'
+  }
+
+  get takesRequests(): boolean {
+    return this.state === 'active' && this.#reads < this.#limits.requests
   }
 
   /** Whether the source has failed and sent nothing since. Merely reconnecting does not count as progress. */
@@ -73,7 +82,7 @@ export class SourceState {
     this.state = 'active'
     const { schedule, chunks } = this.#context
     const { length } = chunks
-    schedule.addSource(this.id, this.grows ? new Bitfield(length) : Bitfield.full(length), this.grows)
+    schedule.addSource(this.id, this.grows ? new Bitfield(length) : Bitfield.full(length), this.grows, this.#limits)
     if (this.grows) void this.#poll(POLL_MS)
     else this.onChunks()
   }
@@ -83,7 +92,7 @@ export class SourceState {
     const { address, schedule, chunks } = this.#context
     const wanted = batch.map((index) => ({ index, length: chunks[index]!.length }))
     const outstanding = new Set(batch)
-    this.reads += 1
+    this.#reads += 1
     try {
       for await (const chunk of this.#source.read(address, wanted, this.#signal)) {
         if (outstanding.delete(chunk.index)) await onChunk(chunk)
@@ -93,7 +102,7 @@ export class SourceState {
     } catch (error) {
       if (!this.#signal.aborted) this.#onError(error)
     } finally {
-      this.reads -= 1
+      this.#reads -= 1
       if (!this.#signal.aborted) schedule.release(this.id, [...outstanding])
     }
   }

@@ -16,6 +16,19 @@ export interface ReceivedChunk {
   bytes: Uint8Array<ArrayBuffer> | undefined
 }
 
+/** How much a source can be asked for at once. Within these limits, its measured throughput decides. */
+export interface RequestLimits {
+  /** Concurrent requests. */
+  requests: number
+  /** Chunks in one request. */
+  chunks: number
+  /** What may be pending before anything has arrived. Two chunks always may. */
+  firstWindowBytes: number
+}
+
+/** For a server, where each request takes a connection, and each file a round trip. */
+export const DEFAULT_LIMITS: RequestLimits = { requests: 4, chunks: 4, firstWindowBytes: 0 }
+
 /**
  * A peer that may have a blob. `address` is the digest of a manifest, or of a file without a name. All methods reject
  * with `BlobError` (`refused`, `gone`, `busy`, `cut`, `malformed`) or the signal's reason, and support concurrent
@@ -29,6 +42,8 @@ export interface BlobSource {
    * @default false
    */
   readonly isComplete?: boolean
+  /** @default DEFAULT_LIMITS */
+  readonly limits?: RequestLimits
   /** The reason why its requests are currently blocked, if they are. */
   readonly waitsFor?: string | undefined
   /** Whether its last failure was an idle timeout. */

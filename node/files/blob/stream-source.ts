@@ -18,6 +18,7 @@ import {
   decodeReply,
   encodeRequest,
   MAX_REPLY_BYTES,
+  PEER_LIMITS,
   receiveChunks
 } from './wire.ts'
 import { Queue } from '../../core/queues.ts'
@@ -49,6 +50,7 @@ interface Connection {
 export class StreamSource implements BlobSource {
   readonly id: PeerId
   readonly isComplete: boolean
+  readonly limits = PEER_LIMITS
   #options: StreamSourceOptions
   #connection: Promise<Connection> | undefined
   #stream: Stream | undefined

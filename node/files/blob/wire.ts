@@ -7,9 +7,10 @@
  */
 import * as z from 'zod'
 import { wire } from '../../../proto/wire.ts'
+import { within } from '../../core/waiting.ts'
 import type { ByteReader } from './byte-reader.ts'
 import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
-import type { ServedBlob, ReceivedChunk, WantedChunk } from './source.ts'
+import type { ServedBlob, ReceivedChunk, RequestLimits, WantedChunk } from './source.ts'
 import { MAX_CHUNK_BYTES, MAX_ENCODED_BYTES } from './manifest.ts'
 
 /** Enough for an address, a job ID and 64 ranges. */
@@ -20,6 +21,17 @@ export const MAX_REPLY_BYTES: number = MAX_ENCODED_BYTES + 65_536
 export const MAX_REQUEST_CHUNKS = 64
 /** Maximum file URLs per request. */
 export const MAX_REQUEST_LINKS = 256
+
+/**
+ * A node answers requests one after another, so thousands of small files can be under way. The first window is that of
+ * a new stream.
+ */
+export const PEER_LIMITS: RequestLimits = { requests: 32, chunks: MAX_REQUEST_CHUNKS, firstWindowBytes: 256 * 1024 }
+
+/** Small chunks are sent together up to this size, which fits into one encrypted frame. */
+const MESSAGE_BYTES = 60_000
+/** How long chunks that are ready wait for the next one, which a slow disk or server may hold up. */
+const MAX_GATHER_MS = 10
 
 /** Index and length, before each chunk. */
 const HEADER_BYTES = 8
@@ -122,19 +134,44 @@ export function sentLength(chunkBytes: number): number {
   return HEADER_BYTES + chunkBytes
 }
 
-/** Yields chunks in the format above. The next one is read while one is sent. */
+/**
+ * Yields chunks in the format above. The next one is read while one is sent. Small ones are joined, since each message
+ * costs a frame, a cipher and a system call.
+ */
 export async function* sendChunks(holding: ServedBlob, chunks: readonly number[]): AsyncGenerator<Uint8Array> {
+  const message = new Message()
   let next = startRead(holding, chunks[0])
   for (const [position, index] of chunks.entries()) {
-    const result = await next
-    if (result instanceof BlobError) {
-      const reply = encodeReply({ code: result.code, message: result.message })
-      yield Buffer.concat([uint32(index, CHUNK_READ_FAILED, reply.length), reply])
-      return
+    if (message.length > 0 && (await within(MAX_GATHER_MS, next)) === undefined) yield message.take()
+    const { bytes, error } = await next
+    if (error !== undefined) {
+      const reply = encodeReply({ code: error.code, message: error.message })
+      message.add(uint32(index, CHUNK_READ_FAILED, reply.length), reply)
+      break
     }
     next = startRead(holding, chunks[position + 1])
-    yield uint32(index, result?.length ?? CHUNK_MISSING)
-    if (result !== undefined) yield result
+    message.add(uint32(index, bytes?.length ?? CHUNK_MISSING))
+    if (bytes === undefined) continue
+    if (message.length + bytes.length > MESSAGE_BYTES) yield message.take()
+    if (bytes.length > MESSAGE_BYTES) yield bytes
+    else message.add(bytes)
+  }
+  if (message.length > 0) yield message.take()
+}
+
+/** Pieces that will be sent as one. */
+class Message {
+  length = 0
+  #pieces: Uint8Array[] = []
+
+  add(...pieces: Uint8Array[]): void {
+    this.#pieces.push(...pieces)
+    for (const { length } of pieces) this.length += length
+  }
+
+  take(): Uint8Array {
+    this.length = 0
+    return Buffer.concat(this.#pieces.splice(0))
   }
 }
 
@@ -170,8 +207,16 @@ interface Range {
   count: number
 }
 
-function startRead(holding: ServedBlob, index: number | undefined): Promise<Uint8Array | BlobError | undefined> {
-  return index === undefined ? Promise.resolve(undefined) : holding.read(index).catch(blobReadError)
+/** Never rejects. */
+async function startRead(
+  holding: ServedBlob,
+  index: number | undefined
+): Promise<{ bytes?: Uint8Array | undefined; error?: BlobError }> {
+  try {
+    return index === undefined ? {} : { bytes: await holding.read(index) }
+  } catch (cause) {
+    return { error: blobReadError(cause) }
+  }
 }
 
 function uint32(...values: number[]): Uint8Array {
