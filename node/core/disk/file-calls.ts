@@ -14,7 +14,12 @@ const MAX_CREDIT_MS = 100
 
 /** The supported calls. `node:fs` has a callback and a `Sync` variant of each. */
 interface Calls {
-  open: (path: fs.PathLike, flags: string) => number
+  open: (path: fs.PathLike, flags: string | number, mode?: number) => number
+  stat: (path: fs.PathLike, options: { bigint: true }) => fs.BigIntStats
+  fstat: (fd: number, options: { bigint: true }) => fs.BigIntStats
+  read: (fd: number, into: Uint8Array, offset: number, length: number, at: number) => number
+  write: (fd: number, bytes: Uint8Array, offset: number, length: number, at: number) => number
+  futimes: (fd: number, accessed: number, modified: number) => void
   close: (fd: number) => void
   writev: (fd: number, pieces: Buffer[], at: number) => number
   ftruncate: (fd: number, length: number) => void
@@ -62,7 +67,8 @@ export function createAdaptiveFileCall(nowMs = (): number => performance.now()):
   return async (name, ...args) => {
     creditMs = Math.min(MAX_CREDIT_MS, creditMs + CREDIT_PER_CALL_MS)
     if (creditMs <= 0) return await pooledCall(name, ...args)
-    await pause()
+    const pausing = pause()
+    if (pausing !== undefined) await pausing
     const startMs = nowMs()
     try {
       return Reflect.apply(fs[`${name}Sync`], fs, args) as never

@@ -15,14 +15,15 @@ import {
   statSync,
   utimesSync
 } from 'node:fs'
-import { copyFile, type FileHandle, mkdir, open, readFile, realpath, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { copyFile, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
+import { dirname, join, normalize } from 'node:path'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
+import { OpenFile } from './open-file.ts'
 import type { ChunkTarget, ServedBlob } from './source.ts'
-import { type Attributes, type Manifest, secondsOf } from './manifest.ts'
+import { type Attributes, type Chunk, type Manifest, secondsOf } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
@@ -68,7 +69,7 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
   #inUse = new Set<Promise<void>>()
 
   private constructor(folder: string, manifest: Manifest, have: Bitfield) {
-    this.#folder = folder
+    this.#folder = normalize(folder)
     this.sealed = manifest
     this.have = have
   }
@@ -141,7 +142,7 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
 
   /** Path of a file, which has holes until it is complete. Only for reading. */
   filePath(file: number): string {
-    return join(this.#folder, 'files', String(file))
+    return `${this.#folder}/files/${file}`
   }
 
   /** Whether a file is complete. */
@@ -241,7 +242,7 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
   async read(index: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
     const chunk = this.sealed.chunks[index]
     if (chunk === undefined || !this.have.has(index)) return undefined
-    return await this.#withFile(chunk.file, (handle) => readExactly(handle, chunk.at, chunk.length))
+    return await this.#withFile(chunk, (handle) => readExactly(handle, chunk.at, chunk.length))
   }
 
   write(index: number, bytes: Uint8Array): Promise<void> {
@@ -258,12 +259,13 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
   }
 
   async #write(index: number, bytes: Uint8Array): Promise<void> {
-    const { file, at } = this.sealed.chunks[index]!
+    const chunk = this.sealed.chunks[index]!
+    const { file, at } = chunk
     const { mtimeUs } = this.sealed.files[file]!
-    await this.#withFile(file, async (handle) => {
+    await this.#withFile(chunk, async (handle) => {
       await writeAll(handle, bytes, at)
       // A program can ask for the time of a file that is still arriving. Not every file system takes one.
-      if (mtimeUs !== undefined) await handle.utimes(secondsOf(mtimeUs), secondsOf(mtimeUs)).catch(() => {})
+      if (mtimeUs !== undefined) await handle.setTime(secondsOf(mtimeUs)).catch(() => {})
     }).catch(asDiskError)
     if (this.#completesFile(file, index) && !(await this.#matchesDigest(file))) this.#discardCorruptFile(file)
     this.have.set(index)
@@ -273,17 +275,31 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
       this.#timer ??= setTimeout(() => void this.save(), this.have.isFull ? 0 : SAVE_INTERVAL_MS).unref()
   }
 
-  async #withFile<T>(file: number, work: (handle: FileHandle) => Promise<T>): Promise<T> {
+  async #withFile<T>(chunk: Chunk, work: (handle: OpenFile) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new Error('the blob is closed')
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#inUse.add(promise)
     try {
-      await using handle = await open(this.filePath(file), constants.O_RDWR | constants.O_CREAT, 0o644)
+      await using handle = await this.#open(chunk)
       return await work(handle)
     } finally {
       this.#inUse.delete(promise)
       resolve()
     }
+  }
+
+  /** A gate (see `linkEarly`) may apply to any file that exists, so only a new one is opened on this thread. */
+  async #open({ index, file, at, length: bytes }: Chunk): Promise<OpenFile> {
+    const path = this.filePath(file)
+    const flags = constants.O_RDWR | constants.O_CREAT
+    if (at === 0 && !this.have.has(index)) {
+      try {
+        return await OpenFile.open(path, flags | constants.O_EXCL, { bytes })
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+      }
+    }
+    return await OpenFile.open(path, flags, { bytes, mayBlock: true })
   }
 
   /** Whether this is the last missing chunk of a file that is verified by a whole-file digest. */

@@ -2,9 +2,10 @@
  * Builds manifests of local files, with fixed-size chunks. Content-defined chunking would take seven times as long and
  * find no duplicate chunks, since outputs are compressed as a whole and datasets are write-once shards.
  */
-import { type FileHandle, open, stat } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import pMap from 'p-map'
 import type { Blob } from '../../../protocol/messages/messages.ts'
+import type { ReadableFile } from '../../core/disk/file-bytes.ts'
 import { Bitfield } from './bitfield.ts'
 import { returnBuffer } from './buffer-pool.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
@@ -71,7 +72,7 @@ export async function buildManifest(
  * @param onChunk sees the chunks in order, while they are hashed
  */
 export async function hashChunks(
-  handle: FileHandle,
+  handle: ReadableFile,
   sizeBytes: number,
   chunkBytes: number,
   start = 0,
@@ -91,6 +92,7 @@ export async function hashChunks(
     returnBuffer(bytes)
     return true
   }
+  if (count === 1) return (await hashChunk(0)) ? digests : undefined
   const indexes = Array.from({ length: count }, (_, index) => index)
   const wereRead = await pMap(indexes, hashChunk, { concurrency: CONCURRENCY })
   return wereRead.every(Boolean) ? digests : undefined

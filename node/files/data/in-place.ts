@@ -2,12 +2,13 @@
  * Serves a dataset from the requester's disk. A job's members read it chunk by chunk from the original files, and
  * nothing is copied.
  */
-import { type FileHandle, open } from 'node:fs/promises'
+import { constants } from 'node:fs'
 import { Bitfield } from '../blob/bitfield.ts'
 import { hashChunks } from '../blob/chunker.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { readExactly, sha256 } from '../blob/file-io.ts'
 import type { Chunk, Manifest } from '../blob/manifest.ts'
+import { OpenFile } from '../blob/open-file.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { type FileStamp, sameStamp, stampOf } from './scan.ts'
@@ -92,9 +93,9 @@ export async function hashFile(
   chunkBytes: number,
   onChunk?: (bytes: Uint8Array) => void
 ): Promise<Uint8Array> {
-  await using handle = await openFile(file)
+  await using handle = await openFile(file, stamp.sizeBytes)
   const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes, 0, onChunk)
-  if (digests === undefined || !sameStamp(stampOf(await handle.stat({ bigint: true })), stamp)) throw changedError(file)
+  if (digests === undefined || !sameStamp(stampOf(await handle.stat()), stamp)) throw changedError(file)
   return digests
 }
 
@@ -105,7 +106,7 @@ export async function hashFile(
  */
 async function readChunk(file: string, chunk: Chunk, start = 0): Promise<Uint8Array> {
   try {
-    await using handle = await openFile(file)
+    await using handle = await openFile(file, chunk.length)
     const bytes = await readExactly(handle, start + chunk.at, chunk.length)
     if (bytes === undefined || (await sha256(bytes)) !== chunk.sha256) throw changedError(file)
     return bytes
@@ -115,9 +116,9 @@ async function readChunk(file: string, chunk: Chunk, start = 0): Promise<Uint8Ar
   }
 }
 
-async function openFile(file: string): Promise<FileHandle> {
+async function openFile(file: string, bytes: number): Promise<OpenFile> {
   try {
-    return await open(file)
+    return await OpenFile.open(file, constants.O_RDONLY, { bytes })
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changedError(file, 'it no longer exists')
     throw new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })

@@ -40,11 +40,9 @@ test('files are hashed once, also across restarts of the node, until they change
   let read = 0
   /** Counts the files that are read: each leaves a record. */
   const libraryIn = (store: Awaited<ReturnType<typeof openStore>>) => {
-    const put = store.data.put.bind(store.data)
-    store.data.put = async (key: string, value: Uint8Array) => {
-      read += 1
-      await put(key, value)
-    }
+    store.data.on('write', (changes: Array<{ type: string }>) => {
+      read += changes.filter(({ type }) => type === 'put').length
+    })
     return new DataLibrary(store.data)
   }
   const hashed = async (data: DataLibrary): Promise<number> => {

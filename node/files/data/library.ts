@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { type Finding, SEARCH_VERSION, SecretSearch, type Secrets } from '../archive/secret-search.ts'
 import { chunksFrom } from '../blob/chunker.ts'
@@ -30,6 +31,10 @@ import { omitUndefined } from '../../core/given.ts'
 /** The maximum length of a dataset's root path, which is part of a key in the store. */
 const MAX_ROOT_BYTES = 4096
 const MAX_RECENT_SETS = 1000
+/** The store is read and written for this many files at a time. */
+const BATCH_FILES = 1000
+/** Digests are stored after this much reading, so that a restart does not lose them. */
+const MAX_UNSAVED_BYTES = 64 * 2 ** 20
 
 /** A data set with a name on this node. */
 export interface NamedData {
@@ -49,6 +54,8 @@ interface HashedFile extends FileStamp {
   searchedWith?: string
   secrets?: Secrets | undefined
 }
+
+type StampedFile = Pick<FoundFile, 'file' | 'stamp'>
 
 /**
  * The named datasets and the digest cache. Its section of the node's key-value store has the keys `name NAME`, `file
@@ -147,8 +154,9 @@ export class DataLibrary {
     const chunkBytes = chunkBytesOf(root, scannedFiles)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     const findings: Finding[] = []
-    for (const scanned of scannedFiles) {
-      const { digests, secrets } = await this.#hashed(scanned, chunkBytes)
+    const records = await this.#hashed(scannedFiles, chunkBytes)
+    for (const [at, scanned] of scannedFiles.entries()) {
+      const { digests, secrets } = records[at]!
       const chunks = chunksFrom(digestBytes(digests), scanned.stamp.sizeBytes, chunkBytes)
       files.push({ path: scanned.path, chunks, ...scanned.attributes })
       if (secrets !== undefined) findings.push({ ...secrets, file: scanned.file })
@@ -217,13 +225,17 @@ export class DataLibrary {
     const chunkBytes = chunkBytesFor(manifest.files)
     const locations = await locateFiles(root, manifest).catch(() => undefined)
     if (locations === undefined) return root
-    for (const [at, { sizeBytes, firstChunk, chunkCount }] of manifest.files.entries()) {
-      const { file } = locations[at]!
-      const stats = await stat(file, { bigint: true }).catch(() => undefined)
-      if (stats?.isFile() !== true || Number(stats.size) !== sizeBytes) return file
-      const { digests } = await this.#hashed({ file, stamp: stampOf(stats) }, chunkBytes)
+    const fsCall = createAdaptiveFileCall()
+    const files: StampedFile[] = []
+    for (const [at, { file }] of locations.entries()) {
+      const stats = await fsCall('stat', file, { bigint: true }).catch(() => undefined)
+      if (stats?.isFile() !== true || Number(stats.size) !== manifest.files[at]!.sizeBytes) return file
+      files.push({ file, stamp: stampOf(stats) })
+    }
+    const records = await this.#hashed(files, chunkBytes)
+    for (const [at, { firstChunk, chunkCount }] of manifest.files.entries()) {
       const expected = manifest.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
-      if (Buffer.from(digests, 'base64').toString('hex') !== expected.join('')) return file
+      if (Buffer.from(records[at]!.digests, 'base64').toString('hex') !== expected.join('')) return files[at]!.file
     }
     return undefined
   }
@@ -242,8 +254,7 @@ export class DataLibrary {
   async inspect(root: string): Promise<{ sizeBytes: number; files: number; unread: number }> {
     const scannedFiles = await scan(root)
     const chunkBytes = chunkBytesOf(root, scannedFiles)
-    let unread = 0
-    for (const scanned of scannedFiles) if ((await this.cachedDigests(scanned, chunkBytes)) === undefined) unread += 1
+    const unread = (await this.#cached(scannedFiles, chunkBytes)).filter((record) => record === undefined).length
     return {
       sizeBytes: scannedFiles.reduce((sum, { stamp }) => sum + stamp.sizeBytes, 0),
       files: scannedFiles.length,
@@ -255,32 +266,49 @@ export class DataLibrary {
     return new InPlaceSet(root, manifest, files, async (file) => await this.#forgetDigests([file]))
   }
 
-  /** Reads the file only if it is new or has changed. */
-  async #hashed({ file, stamp }: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<HashedFile> {
-    const cached = await this.#cached({ file, stamp }, chunkBytes)
-    if (cached?.searchedWith === SEARCH_VERSION) return cached
-    const search = new SecretSearch()
-    const digests = Buffer.from(await hashFile(file, stamp, chunkBytes, (chunk) => search.add(chunk))).toString(
-      'base64'
-    )
-    const record: HashedFile = { ...stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
-    await this.#section.put(`file ${file}`, Buffer.from(JSON.stringify(record)))
-    return record
+  /** The record of each file. Reads only those that are new or have changed. */
+  async #hashed(files: readonly StampedFile[], chunkBytes: number): Promise<HashedFile[]> {
+    const cached = await this.#cached(files, chunkBytes)
+    const records: HashedFile[] = []
+    const unsaved: Array<{ type: 'put'; key: string; value: Buffer }> = []
+    let unsavedBytes = 0
+    try {
+      for (const [at, stamped] of files.entries()) {
+        const known = cached[at]
+        const record = known?.searchedWith === SEARCH_VERSION ? known : await readRecord(stamped, chunkBytes)
+        records.push(record)
+        if (record === known) continue
+        unsaved.push({ type: 'put', key: `file ${stamped.file}`, value: Buffer.from(JSON.stringify(record)) })
+        unsavedBytes += record.sizeBytes
+        if (unsaved.length < BATCH_FILES && unsavedBytes < MAX_UNSAVED_BYTES) continue
+        await this.#section.batch(unsaved.splice(0))
+        unsavedBytes = 0
+      }
+    } finally {
+      await this.#section.batch(unsaved)
+    }
+    return records
   }
 
   /** The cached digests of a file's chunks, or undefined if the file is new or has changed. */
-  async cachedDigests(found: Pick<FoundFile, 'file' | 'stamp'>, chunkBytes: number): Promise<Uint8Array | undefined> {
-    const cached = await this.#cached(found, chunkBytes)
+  async cachedDigests(found: StampedFile, chunkBytes: number): Promise<Uint8Array | undefined> {
+    const [cached] = await this.#cached([found], chunkBytes)
     return cached && digestBytes(cached.digests)
   }
 
-  async #cached(
-    { file, stamp }: Pick<FoundFile, 'file' | 'stamp'>,
-    chunkBytes: number
-  ): Promise<HashedFile | undefined> {
-    const bytes = await this.#section.get(`file ${file}`)
-    const record = bytes && storedJson<HashedFile>(bytes)
-    return record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined
+  /** The stored record of each file, unless the file has changed. */
+  async #cached(files: readonly StampedFile[], chunkBytes: number): Promise<Array<HashedFile | undefined>> {
+    const records: Array<HashedFile | undefined> = []
+    for (let start = 0; start < files.length; start += BATCH_FILES) {
+      const batch = files.slice(start, start + BATCH_FILES)
+      const stored = await this.#section.getMany(batch.map(({ file }) => `file ${file}`))
+      for (const [at, { stamp }] of batch.entries()) {
+        const bytes = stored[at]
+        const record = bytes && storedJson<HashedFile>(bytes)
+        records.push(record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined)
+      }
+    }
+    return records
   }
 
   async #forgetDigests(files: readonly string[]): Promise<void> {
@@ -289,17 +317,20 @@ export class DataLibrary {
   }
 
   async #filesBelow(root: string): Promise<string[]> {
-    const files: string[] = []
-    for await (const key of this.#section.keys({ gte: `file ${root}`, lt: `file ${root}0` })) {
-      const file = key.slice('file '.length)
-      if (isWithin(file, root)) files.push(file)
-    }
-    return files
+    const keys = await this.#section.keys({ gte: `file ${root}`, lt: `file ${root}0` }).all()
+    return keys.map((key) => key.slice('file '.length)).filter((file) => isWithin(file, root))
   }
 }
 
+/** Hashes a file, and searches it for secrets. */
+async function readRecord({ file, stamp }: StampedFile, chunkBytes: number): Promise<HashedFile> {
+  const search = new SecretSearch()
+  const digests = Buffer.from(await hashFile(file, stamp, chunkBytes, (chunk) => search.add(chunk))).toString('base64')
+  return { ...stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
+}
+
 function digestBytes(base64: string): Uint8Array {
-  return new Uint8Array(Buffer.from(base64, 'base64'))
+  return Buffer.from(base64, 'base64')
 }
 
 /** The local paths of a manifest's files. */

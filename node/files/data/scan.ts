@@ -2,6 +2,7 @@
 import type { BigIntStats, Dirent } from 'node:fs'
 import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { createAdaptiveFileCall, type FileCall } from '../../core/disk/file-calls.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, shownName } from '../archive/byte-names.ts'
 import { CredentialFilter } from '../archive/credential-files.ts'
@@ -75,7 +76,8 @@ export async function scanTree(
   except: readonly string[] = []
 ): Promise<FoundTree> {
   checkGranted(root)
-  const stats = await statOf(root)
+  const fsCall = createAdaptiveFileCall()
+  const stats = await statOf(root, fsCall)
   if (stats === undefined)
     throw new DataError(DataErrorCode.missing, `${root} does not exist: specify a file or directory on this machine`)
   const checkPath = isNodeManaged ? async (): Promise<void> => {} : rejectNodeData
@@ -93,6 +95,7 @@ export async function scanTree(
       isResult: isResult && !isNodeManaged,
       refuse: checkPath,
       filter,
+      fsCall,
       skipped: new Set(except)
     })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
@@ -121,6 +124,7 @@ interface WalkContext extends FoundTree {
   refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
   skipped: ReadonlySet<string>
+  fsCall: FileCall
 }
 
 /** A large file that has moved into the project leaves an absolute link with its time. A result has no other such link. */
@@ -153,7 +157,7 @@ async function walk(folder: string, path: string, context: WalkContext): Promise
         DataErrorCode.unreadable,
         `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the dataset`
       )
-    const stats = await statOf(file)
+    const stats = await statOf(file, context.fsCall)
     if (stats?.isDirectory() !== true && (await filter?.leavesOut(relativePath, await realPathOf(entry, realFolder))))
       continue
     if (entry.isSymbolicLink()) checkGranted(file)
@@ -251,9 +255,9 @@ function checkedPath(path: string, file: string): string {
   return path
 }
 
-async function statOf(file: string): Promise<BigIntStats | undefined> {
+async function statOf(file: string, fsCall: FileCall): Promise<BigIntStats | undefined> {
   try {
-    return await stat(file, { bigint: true })
+    return await fsCall('stat', file, { bigint: true })
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     throw unreadableError(file, cause)
