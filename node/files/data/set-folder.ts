@@ -5,11 +5,18 @@
  */
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { CachedBlob } from '../blob/cached-blob.ts'
 import { isLinkUnsupported } from '../../core/disk/hard-link.ts'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
 import { COMPLETE_MARK } from './scan.ts'
 import { createTree } from './set-tree.ts'
+
+/** About what it costs to create a file before its content, hold it at the gate, and release it. */
+const GATE_MS_PER_FILE = 0.5
+/** How long a download has to get up to speed. */
+const MAX_HEAD_START_MS = 1000
+const POLL_MS = 5
 
 export interface SetFolderOptions {
   /** Host path of the folder. */
@@ -20,6 +27,8 @@ export interface SetFolderOptions {
   gate: () => Promise<FileGate | undefined>
   /** Stops the creation of the folder. */
   signal: AbortSignal
+  /** Monotonic clock, for tests. */
+  monoMs?: () => number
 }
 
 /** Builds the folder and tracks which of its files are complete. Call `show` once. */
@@ -44,7 +53,7 @@ export class SetFolder {
     // Start the gate first, because it takes a moment.
     const gateStarting = blob.have.isFull ? undefined : this.#options.gate()
     const linked = await this.#link(blob)
-    const gate = linked && (await gateStarting)
+    const gate = linked === undefined || blob.have.isFull ? undefined : await gateStarting
     const blockedFiles = new Set<number>()
     if (gate === undefined) await allFilesComplete
     else {
@@ -96,8 +105,10 @@ export class SetFolder {
    */
   async #link(blob: CachedBlob): Promise<number[] | undefined> {
     const linked: number[] = []
+    const isWorthWaiting = this.#patience(blob)
     try {
-      await this.#populate(blob, (file, to) => {
+      await this.#populate(blob, async (file, to) => {
+        while (!blob.hasFile(file) && isWorthWaiting()) await delay(POLL_MS, undefined, { signal: this.#options.signal })
         blob.linkEarly(file, to)
         linked.push(file)
       })
@@ -106,6 +117,18 @@ export class SetFolder {
       if (isLinkUnsupported(error)) return undefined
       throw error
     }
+  }
+
+  /**
+   * Returns a check of whether files arrive faster than the gate could take them, as small ones do over a good link.
+   * While they do, the program starts sooner if each is linked only once it is complete.
+   */
+  #patience(blob: CachedBlob): () => boolean {
+    const { monoMs = () => performance.now() } = this.#options
+    const missingCount = blob.sealed.files.filter((_, file) => !blob.hasFile(file)).length
+    const cachedCount = blob.sealed.files.length - missingCount
+    const startMs = monoMs() + Math.min(MAX_HEAD_START_MS, missingCount * GATE_MS_PER_FILE)
+    return () => monoMs() < startMs + (this.#completeFiles.size - cachedCount) * GATE_MS_PER_FILE
   }
 
   async #populate(blob: CachedBlob, addFile: (file: number, to: string) => Promise<void> | void): Promise<void> {

@@ -1,9 +1,11 @@
 /** A dataset arrives as the directory that was sent. */
 import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
+import { memoryBlob } from '../blob/_sources.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import { contentDigestOf, encodeBlobManifest, type ManifestEntry } from '../blob/manifest.ts'
 import { LocalSource } from '../blob/source.ts'
@@ -75,6 +77,26 @@ test('a program waits only for files that exist, although none has arrived when 
   })
   await folder.show(await cache.hold(sealed, place), Promise.resolve())
   t.deepEqual(held.map(existsSync), [true, true, true])
+})
+
+test('files that arrive at once are linked when they are complete, and pass no gate', async (t) => {
+  const { manifest, chunks } = memoryBlob(Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`f${at}`, [10]])))
+  const [cache, place] = await Promise.all([cacheOf(t), scratch(t)])
+  const blob = await cache.hold(manifest, place)
+  const gate = { hold: async (_: Iterable<string>) => t.fail() } as unknown as FileGate
+  const { signal } = new AbortController()
+  const folder = new SetFolder({
+    folder: join(place, 'set'),
+    staging: join(place, 's'),
+    gate: async () => gate,
+    signal,
+    monoMs: () => 0
+  })
+  const showing = folder.show(blob, Promise.resolve())
+  while (!existsSync(join(place, 's'))) await delay(1)
+  for (const [index, bytes] of chunks.entries()) await blob.write(index, bytes)
+  await showing
+  t.deepEqual(readFileSync(join(place, 'set', 'f19')), Buffer.from(chunks[19]!))
 })
 
 test('a result that stayed on its provider is downloaded as it was written', async (t) => {
