@@ -1,6 +1,7 @@
 /** Hard-links files, with a copy as the fallback. */
 import { constants } from 'node:fs'
-import { copyFile, link } from 'node:fs/promises'
+import { copyFile } from 'node:fs/promises'
+import { pooledCall } from './file-calls.ts'
 
 /** The errors for a file system without hard links, a cross-device link, and too many links. */
 const NO_LINK_CODES = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS', 'EMLINK']
@@ -9,8 +10,8 @@ const NO_LINK_CODES = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS', 'EMLINK']
  * Creates a hard link, or a copy if that is impossible. Neither path may be written to afterward.
  * @throws errors from `link` or `copyFile`
  */
-export async function linkOrCopy(from: string, to: string): Promise<void> {
-  await link(from, to).catch(async (error: NodeJS.ErrnoException) => {
+export async function linkOrCopy(from: string, to: string, fsCall = pooledCall): Promise<void> {
+  await fsCall('link', from, to).catch(async (error: NodeJS.ErrnoException) => {
     if (!isLinkUnsupported(error)) throw error
     await copyFile(from, to, constants.COPYFILE_FICLONE)
   })

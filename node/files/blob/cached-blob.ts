@@ -17,11 +17,11 @@ import {
 } from 'node:fs'
 import { copyFile, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, normalize } from 'node:path'
+import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { asDiskError, readExactly, sha256 } from './file-io.ts'
-import { OpenFile } from './open-file.ts'
+import { asDiskError, OpenFile, readExactly, sha256 } from './file-io.ts'
 import type { ChunkTarget, ServedBlob } from './source.ts'
 import { type Attributes, type Chunk, type Manifest, secondsOf } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
@@ -212,19 +212,22 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
       return `${attributes.mtimeUs} ${modeOf(attributes)} ${keyOf(blob, file)}`
     }
     const complete = [...other.sealed.files.keys()].filter((file) => other.hasFile(file))
-    const linkable = new Map(complete.map((file) => [linkKeyOf(other, file), file]))
     const copyable = new Map(complete.map((file) => [keyOf(other, file), file]))
+    const fsCall = createAdaptiveFileCall()
+    /** Most blobs have no file in common, and then this is not needed. */
+    let linkable: Map<string, number> | undefined
     let needsCopies = false
     for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
       const otherFile = copyable.get(keyOf(this, file))
       if (otherFile === undefined || this.hasFile(file)) continue
+      linkable ??= new Map(complete.map((each) => [linkKeyOf(other, each), each]))
       const twin = linkable.get(linkKeyOf(this, file))
       if (twin === undefined && !mayCopy) {
         needsCopies = true
         continue
       }
       try {
-        if (twin !== undefined) await other.linkFile(twin, this.filePath(file))
+        if (twin !== undefined) await linkOrCopy(other.filePath(twin), this.filePath(file), fsCall)
         else await copyFile(other.filePath(otherFile), this.filePath(file), constants.COPYFILE_FICLONE)
         for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.set(index)
       } catch {
@@ -289,17 +292,17 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
   }
 
   /** A gate (see `linkEarly`) may apply to any file that exists, so only a new one is opened on this thread. */
-  async #open({ index, file, at, length: bytes }: Chunk): Promise<OpenFile> {
+  async #open({ index, file, at }: Chunk): Promise<OpenFile> {
     const path = this.filePath(file)
     const flags = constants.O_RDWR | constants.O_CREAT
     if (at === 0 && !this.have.has(index)) {
       try {
-        return await OpenFile.open(path, flags | constants.O_EXCL, { bytes })
+        return await OpenFile.open(path, flags | constants.O_EXCL)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
       }
     }
-    return await OpenFile.open(path, flags, { bytes, mayBlock: true })
+    return await OpenFile.open(path, flags, { mayBlock: true })
   }
 
   /** Whether this is the last missing chunk of a file that is verified by a whole-file digest. */

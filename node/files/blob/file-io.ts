@@ -1,12 +1,63 @@
-/** Helpers for blob files: exact reads, hashing, and an actionable error for a full disk. */
+/** Helpers for blob files: opening, exact reads, hashing, and an actionable error for a full disk. */
 import { hash, subtle } from 'node:crypto'
+import { type BigIntStats, constants } from 'node:fs'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { ReadableFile } from '../../core/disk/file-bytes.ts'
+import { createAdaptiveFileCall, type FileCall, pooledCall } from '../../core/disk/file-calls.ts'
 import { takeBuffer } from './buffer-pool.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 
 /** Errors of a full disk, an exhausted quota, or a file that is too large for its file system. */
 const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT', 'EFBIG']
+
+/** Below this size, dispatching to the thread pool takes longer than reading, writing or hashing. */
+const SMALL_BYTES = 64 * 1024
+
+export function isSmall(bytes: number): boolean {
+  return bytes < SMALL_BYTES
+}
+
+/** Makes the calls that take next to no time on a local disk. */
+const shortCall = createAdaptiveFileCall()
+
+function callFor(bytes: number): FileCall {
+  return isSmall(bytes) ? shortCall : pooledCall
+}
+
+/** An open file like a `FileHandle`, at a fraction of its cost when there are thousands of small ones. */
+export class OpenFile implements AsyncDisposable {
+  readonly #fd: number
+
+  private constructor(fd: number) {
+    this.#fd = fd
+  }
+
+  /** @param mayBlock whether another process may hold up the opening, which must then not happen on this thread */
+  static async open(path: string, flags: number, { mayBlock = false } = {}): Promise<OpenFile> {
+    // A FIFO that has taken the file's place would wait for a writer.
+    return new OpenFile(await (mayBlock ? pooledCall : shortCall)('open', path, flags | constants.O_NONBLOCK, 0o644))
+  }
+
+  async read(into: Uint8Array, offset: number, length: number, at: number): Promise<{ bytesRead: number }> {
+    return { bytesRead: await callFor(length)('read', this.#fd, into, offset, length, at) }
+  }
+
+  async write(bytes: Uint8Array, offset: number, length: number, at: number): Promise<{ bytesWritten: number }> {
+    return { bytesWritten: await callFor(length)('write', this.#fd, bytes, offset, length, at) }
+  }
+
+  stat(): Promise<BigIntStats> {
+    return shortCall('fstat', this.#fd, { bigint: true })
+  }
+
+  setTime(seconds: number): Promise<void> {
+    return shortCall('futimes', this.#fd, seconds, seconds)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return shortCall('close', this.#fd)
+  }
+}
 
 /**
  * Reads `length` bytes at an offset, into a buffer that can be released with `returnBuffer`. Returns undefined if the
@@ -36,13 +87,6 @@ export function asDiskError(cause: unknown): never {
     `not enough disk space (${message}): free some space, or move SWARM_DATA_DIR`,
     { cause }
   )
-}
-
-/** Below this size, dispatching to the thread pool takes longer than reading, writing or hashing. */
-const SMALL_BYTES = 64 * 1024
-
-export function isSmall(bytes: number): boolean {
-  return bytes < SMALL_BYTES
 }
 
 /**

@@ -213,7 +213,7 @@ export class Schedule {
   #pickNext(source: Source): number | undefined {
     const { lengths, random } = this.#options
     while (this.#cursor < lengths.length && !this.#needsRequest(this.#cursor)) this.#cursor += 1
-    const isRandom = this.isShared || this.#sources.values().some(({ grows }) => grows)
+    const isRandom = this.isShared || [...this.#sources.values()].some(({ grows }) => grows)
     let best: number | undefined
     let candidateCount = 0
     let tieCount = 0

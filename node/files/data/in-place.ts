@@ -6,9 +6,8 @@ import { constants } from 'node:fs'
 import { Bitfield } from '../blob/bitfield.ts'
 import { hashChunks } from '../blob/chunker.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
-import { readExactly, sha256 } from '../blob/file-io.ts'
+import { OpenFile, readExactly, sha256 } from '../blob/file-io.ts'
 import type { Chunk, Manifest } from '../blob/manifest.ts'
-import { OpenFile } from '../blob/open-file.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { type FileStamp, sameStamp, stampOf } from './scan.ts'
@@ -21,6 +20,11 @@ export interface PlacedFile {
    * @default 0
    */
   start?: number
+  /**
+   * Its stamp when it was hashed, if that has only just happened. While it keeps this stamp, its chunks are sent without
+   * hashing them again. Their receiver verifies them in any case.
+   */
+  hashedAs?: FileStamp | undefined
 }
 
 /**
@@ -67,7 +71,7 @@ export class InPlaceSet implements ServedBlob {
     const location = chunk === undefined ? undefined : this.files[chunk.file]
     if (chunk === undefined || location === undefined) return undefined
     try {
-      return await readChunk(location.file, chunk, location.start)
+      return await readChunk(location, chunk)
     } catch (error) {
       if (error instanceof BlobError && error.code === BlobErrorCode.changed) await this.#reportChange(location.file)
       throw error
@@ -93,22 +97,23 @@ export async function hashFile(
   chunkBytes: number,
   onChunk?: (bytes: Uint8Array) => void
 ): Promise<Uint8Array> {
-  await using handle = await openFile(file, stamp.sizeBytes)
+  await using handle = await openFile(file)
   const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes, 0, onChunk)
   if (digests === undefined || !sameStamp(stampOf(await handle.stat()), stamp)) throw changedError(file)
   return digests
 }
 
 /**
- * Reads one chunk of a file and verifies it.
- * @param start the offset of the first chunk in the file
+ * Reads one chunk of a file, and checks that it has not changed.
  * @throws BlobError changed; DataError unreadable
  */
-async function readChunk(file: string, chunk: Chunk, start = 0): Promise<Uint8Array> {
+async function readChunk({ file, start = 0, hashedAs }: PlacedFile, chunk: Chunk): Promise<Uint8Array> {
   try {
-    await using handle = await openFile(file, chunk.length)
+    await using handle = await openFile(file)
     const bytes = await readExactly(handle, start + chunk.at, chunk.length)
-    if (bytes === undefined || (await sha256(bytes)) !== chunk.sha256) throw changedError(file)
+    if (bytes === undefined) throw changedError(file)
+    const isUntouched = hashedAs !== undefined && sameStamp(stampOf(await handle.stat()), hashedAs)
+    if (!isUntouched && (await sha256(bytes)) !== chunk.sha256) throw changedError(file)
     return bytes
   } catch (error) {
     if (!(error instanceof DataError) || error.code !== DataErrorCode.changed) throw error
@@ -116,9 +121,9 @@ async function readChunk(file: string, chunk: Chunk, start = 0): Promise<Uint8Ar
   }
 }
 
-async function openFile(file: string, bytes: number): Promise<OpenFile> {
+async function openFile(file: string): Promise<OpenFile> {
   try {
-    return await OpenFile.open(file, constants.O_RDONLY, { bytes })
+    return await OpenFile.open(file, constants.O_RDONLY)
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changedError(file, 'it no longer exists')
     throw new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })

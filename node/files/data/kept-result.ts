@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { secondsOf } from '../blob/manifest.ts'
 import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
+import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
+import { linkOrCopy } from '../../core/disk/hard-link.ts'
+import { asDiskError } from '../blob/file-io.ts'
 import { CachedBlob } from '../blob/cached-blob.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { fetchBlob } from '../blob/fetch.ts'
@@ -47,9 +50,10 @@ export async function fetchResult(
     const blob = await CachedBlob.create(downloadDir, resultManifest)
     try {
       await fetchBlob({ manifest: resultManifest, sources: [source], into: blob, signal }).done
+      const fsCall = createAdaptiveFileCall()
       const addFile = async (file: number, to: string): Promise<void> => {
         const { mode = 0o644, mtimeUs } = resultManifest.files[file]!
-        await blob.linkFile(file, to)
+        await linkOrCopy(blob.filePath(file), to, fsCall).catch(asDiskError)
         ifSupported(() => chmodSync(to, (mode & 0o755) | 0o400))
         if (mtimeUs !== undefined) ifSupported(() => utimesSync(to, secondsOf(mtimeUs), secondsOf(mtimeUs)))
       }

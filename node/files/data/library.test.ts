@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs'
 import { mkdir, rm, stat, symlink, truncate, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
@@ -187,4 +188,45 @@ test('a name is added once, listed and removed, and the files stay', async (t) =
   t.deepEqual(made.names(), [])
   t.is((await made.inspect(root)).unread, 2, 'its digests are forgotten too')
   await t.throwsAsync(made.remove('corpus'), { code: 'ERR_DATA_UNKNOWN' })
+})
+
+test('an unchanged dataset of many files is not looked up file by file, and any change is noticed', async (t) => {
+  const store = await openStore({ dir: await scratch(t) })
+  t.teardown(async () => await store.close())
+  const made = new DataLibrary(store.data)
+  const root = await scratch(t)
+  for (let at = 0; at < 1000; at++) writeFileSync(join(root, `${at}.txt`), `${at}`)
+  let writes = 0
+  store.data.on('write', () => (writes += 1))
+  const { digest } = (await made.hash(root)).sealed
+  t.is(writes, 1, 'its digests are stored together')
+  await store.data.clear()
+  const again = await made.hash(root)
+  t.deepEqual([again.sealed.digest, writes, await made.secretsIn(root, digest)], [digest, 1, []])
+  t.is(Buffer.from((await again.read(1))!).toString(), '1')
+  const digests = new Set([digest])
+  for (const change of [
+    async () => await writeFile(join(root, '7.txt'), 'longer'),
+    async () => await mkdir(join(root, 'empty')),
+    async () => await rm(join(root, '8.txt'))
+  ]) {
+    await change()
+    digests.add((await made.hash(root)).sealed.digest)
+  }
+  t.is(digests.size, 4)
+})
+
+test('a large file that was just hashed is checked by its stamp, and by its content once that differs', async (t) => {
+  const root = await writeSet(await scratch(t), { 'a.bin': noise(33 * MIB, 1) })
+  const file = join(root, 'a.bin')
+  const made = await library(t)
+  const set = await made.hash(root)
+  const later = await made.hash(root)
+  // Only hashing the chunk again would show that this digest is wrong.
+  for (const { sealed } of [set, later]) sealed.chunks[1]!.sha256 = '0'.repeat(64)
+  t.is((await set.read(1))?.length, MIB)
+  await t.throwsAsync(later.read(1), { code: 'changed' }, 'stored digests are checked')
+  await utimes(file, 1, 1)
+  t.is((await set.read(0))?.length, MIB)
+  await t.throwsAsync(set.read(1), { code: 'changed' })
 })

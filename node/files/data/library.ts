@@ -10,31 +10,34 @@ import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { type Finding, SEARCH_VERSION, SecretSearch, type Secrets } from '../archive/secret-search.ts'
+import type { Finding } from '../archive/secret-search.ts'
 import { chunksFrom } from '../blob/chunker.ts'
 import { BlobError } from '../blob/errors.ts'
+import { isSmall } from '../blob/file-io.ts'
 import {
   chunkBytesFor,
   fixedChunker,
   type Manifest,
   type ManifestChunk,
+  type ManifestFile,
   decodeBlobManifest,
   encodeBlobManifest
 } from '../blob/manifest.ts'
 import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
+import { MAX_COPY_BYTES } from './dataset-copies.ts'
 import { DataError, DataErrorCode } from './errors.ts'
-import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
-import { type FileStamp, type FoundFile, sameStamp, scan, scanTree, stampOf } from './scan.ts'
+import { FileRecords, type StampedFile } from './file-records.ts'
+import { InPlaceSet, type PlacedFile } from './in-place.ts'
+import { type FoundFile, type FoundTree, scan, scanTree, stampOf, stampOfTree } from './scan.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 import { omitUndefined } from '../../core/given.ts'
 
 /** The maximum length of a dataset's root path, which is part of a key in the store. */
 const MAX_ROOT_BYTES = 4096
 const MAX_RECENT_SETS = 1000
-/** The store is read and written for this many files at a time. */
-const BATCH_FILES = 1000
-/** Digests are stored after this much reading, so that a restart does not lose them. */
-const MAX_UNSAVED_BYTES = 64 * 2 ** 20
+/** Each keeps a manifest of a few MiB in memory. */
+const MAX_LARGE_TREES = 2
+const MIN_LARGE_TREE_FILES = 1000
 
 /** A data set with a name on this node. */
 export interface NamedData {
@@ -46,16 +49,12 @@ export interface NamedData {
   only?: string | undefined
 }
 
-/** A hashed file. `digests` is the base64 text of 32 bytes for each chunk. */
-interface HashedFile extends FileStamp {
-  chunkBytes: number
-  digests: string
-  /** The `SEARCH_VERSION` of `secrets`. A file with another one is read again. */
-  searchedWith?: string
-  secrets?: Secrets | undefined
+interface HashedTree {
+  /** See `stampOfTree`. */
+  stamp: string
+  manifest: Uint8Array
+  findings: Finding[]
 }
-
-type StampedFile = Pick<FoundFile, 'file' | 'stamp'>
 
 /**
  * The named datasets and the digest cache. Its section of the node's key-value store has the keys `name NAME`, `file
@@ -63,12 +62,17 @@ type StampedFile = Pick<FoundFile, 'file' | 'stamp'>
  */
 export class DataLibrary {
   #section: Section
+  readonly #records: FileRecords
   #names = new Map<string, NamedData>()
   /** Of the sets that were hashed last, by `keyOf`. */
   readonly #findings = new RecentMap<string, Finding[]>(MAX_RECENT_SETS)
 
+  /** The latest datasets of many files, by root. While one is unchanged, its files need not be looked up one by one. */
+  readonly #largeTrees = new RecentMap<string, HashedTree>(MAX_LARGE_TREES)
+
   constructor(section: Section) {
     this.#section = section
+    this.#records = new FileRecords(section)
   }
 
   async open(): Promise<void> {
@@ -132,10 +136,14 @@ export class DataLibrary {
   async remove(name: string): Promise<void> {
     const root = this.path(name)
     this.#names.delete(name)
+    this.#largeTrees.clear()
     const remainingRoots = this.names().map(({ path }) => path)
     const keys: string[] = [`name ${name}`, `prints ${name}`]
-    for (const file of await this.#filesBelow(root))
-      if (!remainingRoots.some((other) => isWithin(file, other))) keys.push(`file ${file}`)
+    for (const file of await this.#records.filesBelow(
+      root,
+      (each) => !remainingRoots.some((other) => isWithin(each, other))
+    ))
+      keys.push(`file ${file}`)
     await this.#section.batch(
       keys.map((key) => ({ type: 'del' as const, key })),
       SYNCED
@@ -150,22 +158,44 @@ export class DataLibrary {
   async hash(root: string, isResult = false, except?: readonly string[]): Promise<InPlaceSet> {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
       throw new DataError(DataErrorCode.missing, `the path is longer than ${MAX_ROOT_BYTES} bytes: use a shorter one`)
-    const { files: scannedFiles, entries } = await scanTree(root, false, isResult, except)
+    const tree = await scanTree(root, false, isResult, except)
+    if (tree.files.length < MIN_LARGE_TREE_FILES) return await this.#hashTree(root, tree)
+    const stamp = stampOfTree(tree)
+    const known = this.#largeTrees.get(root)
+    if (known?.stamp === stamp) {
+      const manifest = decodeBlobManifest(known.manifest)
+      this.#findings.set(keyOf(root, manifest.digest), known.findings)
+      return this.#inPlace(
+        root,
+        manifest,
+        tree.files.map(({ file }) => ({ file }))
+      )
+    }
+    const set = await this.#hashTree(root, tree)
+    const findings = this.#findings.get(keyOf(root, set.sealed.digest))!
+    this.#largeTrees.set(root, { stamp, manifest: set.sealed.bytes, findings })
+    return set
+  }
+
+  async #hashTree(root: string, { files: scannedFiles, entries }: FoundTree): Promise<InPlaceSet> {
     const chunkBytes = chunkBytesOf(root, scannedFiles)
+    // A small dataset is copied as it is read, with no receiver to verify it.
+    const isLarge = sizeOf(scannedFiles) > MAX_COPY_BYTES
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
+    const placed: PlacedFile[] = []
     const findings: Finding[] = []
-    const records = await this.#hashed(scannedFiles, chunkBytes)
-    for (const [at, scanned] of scannedFiles.entries()) {
-      const { digests, secrets } = records[at]!
-      const chunks = chunksFrom(digestBytes(digests), scanned.stamp.sizeBytes, chunkBytes)
-      files.push({ path: scanned.path, chunks, ...scanned.attributes })
-      if (secrets !== undefined) findings.push({ ...secrets, file: scanned.file })
+    for await (const { found, record, wasRead } of this.#records.hashed(scannedFiles, chunkBytes)) {
+      const { path, file, stamp, attributes } = found
+      files.push({ path, chunks: chunksFrom(digestBytes(record.digests), stamp.sizeBytes, chunkBytes), ...attributes })
+      // Stored digests are checked when they are served, so that wrong ones are dropped.
+      placed.push({ file, hashedAs: wasRead && isLarge && !isSmall(stamp.sizeBytes) ? stamp : undefined })
+      if (record.secrets !== undefined) findings.push({ ...record.secrets, file })
     }
     const present = new Set(scannedFiles.map(({ file }) => file))
-    await this.#forgetDigests((await this.#filesBelow(root)).filter((file) => !present.has(file)))
+    await this.#forgetDigests(await this.#records.filesBelow(root, (file) => !present.has(file)))
     const manifest = encodeBlobManifest({ name: '', chunker: fixedChunker(chunkBytes), files, entries })
     this.#findings.set(keyOf(root, manifest.digest), findings)
-    return this.#inPlace(root, manifest, scannedFiles)
+    return this.#inPlace(root, manifest, placed)
   }
 
   /**
@@ -226,16 +256,17 @@ export class DataLibrary {
     const locations = await locateFiles(root, manifest).catch(() => undefined)
     if (locations === undefined) return root
     const fsCall = createAdaptiveFileCall()
-    const files: StampedFile[] = []
+    const files: Array<StampedFile & { listed: ManifestFile }> = []
     for (const [at, { file }] of locations.entries()) {
+      const listed = manifest.files[at]!
       const stats = await fsCall('stat', file, { bigint: true }).catch(() => undefined)
-      if (stats?.isFile() !== true || Number(stats.size) !== manifest.files[at]!.sizeBytes) return file
-      files.push({ file, stamp: stampOf(stats) })
+      if (stats?.isFile() !== true || Number(stats.size) !== listed.sizeBytes) return file
+      files.push({ file, stamp: stampOf(stats), listed })
     }
-    const records = await this.#hashed(files, chunkBytes)
-    for (const [at, { firstChunk, chunkCount }] of manifest.files.entries()) {
+    for await (const { found, record } of this.#records.hashed(files, chunkBytes)) {
+      const { firstChunk, chunkCount } = found.listed
       const expected = manifest.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
-      if (Buffer.from(records[at]!.digests, 'base64').toString('hex') !== expected.join('')) return files[at]!.file
+      if (Buffer.from(record.digests, 'base64').toString('hex') !== expected.join('')) return found.file
     }
     return undefined
   }
@@ -254,79 +285,30 @@ export class DataLibrary {
   async inspect(root: string): Promise<{ sizeBytes: number; files: number; unread: number }> {
     const scannedFiles = await scan(root)
     const chunkBytes = chunkBytesOf(root, scannedFiles)
-    const unread = (await this.#cached(scannedFiles, chunkBytes)).filter((record) => record === undefined).length
-    return {
-      sizeBytes: scannedFiles.reduce((sum, { stamp }) => sum + stamp.sizeBytes, 0),
-      files: scannedFiles.length,
-      unread
-    }
+    let unread = 0
+    for await (const { record } of this.#records.stored(scannedFiles, chunkBytes)) if (record === undefined) unread += 1
+    return { sizeBytes: sizeOf(scannedFiles), files: scannedFiles.length, unread }
   }
 
   #inPlace(root: string, manifest: Manifest, files: readonly PlacedFile[]): InPlaceSet {
     return new InPlaceSet(root, manifest, files, async (file) => await this.#forgetDigests([file]))
   }
 
-  /** The record of each file. Reads only those that are new or have changed. */
-  async #hashed(files: readonly StampedFile[], chunkBytes: number): Promise<HashedFile[]> {
-    const cached = await this.#cached(files, chunkBytes)
-    const records: HashedFile[] = []
-    const unsaved: Array<{ type: 'put'; key: string; value: Buffer }> = []
-    let unsavedBytes = 0
-    try {
-      for (const [at, stamped] of files.entries()) {
-        const known = cached[at]
-        const record = known?.searchedWith === SEARCH_VERSION ? known : await readRecord(stamped, chunkBytes)
-        records.push(record)
-        if (record === known) continue
-        unsaved.push({ type: 'put', key: `file ${stamped.file}`, value: Buffer.from(JSON.stringify(record)) })
-        unsavedBytes += record.sizeBytes
-        if (unsaved.length < BATCH_FILES && unsavedBytes < MAX_UNSAVED_BYTES) continue
-        await this.#section.batch(unsaved.splice(0))
-        unsavedBytes = 0
-      }
-    } finally {
-      await this.#section.batch(unsaved)
-    }
-    return records
-  }
-
   /** The cached digests of a file's chunks, or undefined if the file is new or has changed. */
   async cachedDigests(found: StampedFile, chunkBytes: number): Promise<Uint8Array | undefined> {
-    const [cached] = await this.#cached([found], chunkBytes)
-    return cached && digestBytes(cached.digests)
-  }
-
-  /** The stored record of each file, unless the file has changed. */
-  async #cached(files: readonly StampedFile[], chunkBytes: number): Promise<Array<HashedFile | undefined>> {
-    const records: Array<HashedFile | undefined> = []
-    for (let start = 0; start < files.length; start += BATCH_FILES) {
-      const batch = files.slice(start, start + BATCH_FILES)
-      const stored = await this.#section.getMany(batch.map(({ file }) => `file ${file}`))
-      for (const [at, { stamp }] of batch.entries()) {
-        const bytes = stored[at]
-        const record = bytes && storedJson<HashedFile>(bytes)
-        records.push(record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined)
-      }
-    }
-    return records
+    const record = await this.#records.get(found, chunkBytes)
+    return record && digestBytes(record.digests)
   }
 
   async #forgetDigests(files: readonly string[]): Promise<void> {
-    if (files.length > 0)
-      await this.#section.batch(files.map((file) => ({ type: 'del' as const, key: `file ${file}` })))
-  }
-
-  async #filesBelow(root: string): Promise<string[]> {
-    const keys = await this.#section.keys({ gte: `file ${root}`, lt: `file ${root}0` }).all()
-    return keys.map((key) => key.slice('file '.length)).filter((file) => isWithin(file, root))
+    if (files.length === 0) return
+    this.#largeTrees.clear()
+    await this.#records.forget(files)
   }
 }
 
-/** Hashes a file, and searches it for secrets. */
-async function readRecord({ file, stamp }: StampedFile, chunkBytes: number): Promise<HashedFile> {
-  const search = new SecretSearch()
-  const digests = Buffer.from(await hashFile(file, stamp, chunkBytes, (chunk) => search.add(chunk))).toString('base64')
-  return { ...stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
+function sizeOf(files: readonly StampedFile[]): number {
+  return files.reduce((sum, { stamp }) => sum + stamp.sizeBytes, 0)
 }
 
 function digestBytes(base64: string): Uint8Array {

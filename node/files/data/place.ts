@@ -1,6 +1,7 @@
 /** Puts the files of a large included path into a lease's working directory, before its sandbox gets that. */
 import { chmod, lstat, mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { COMPLETE_MARK } from './scan.ts'
 
@@ -11,6 +12,7 @@ import { COMPLETE_MARK } from './scan.ts'
  * @param placeIn a directory below `workDir`, or ''
  */
 export async function placeFiles(from: string, workDir: string, placeIn: string, signal: AbortSignal): Promise<void> {
+  const fsCall = createAdaptiveFileCall()
   const place = async (source: string, target: string): Promise<void> => {
     const present = new Set(await readdir(target))
     if (source === from) present.add(COMPLETE_MARK)
@@ -18,7 +20,7 @@ export async function placeFiles(from: string, workDir: string, placeIn: string,
       signal.throwIfAborted()
       const { name } = entry
       if (entry.isDirectory()) await place(join(source, name), await folderIn(target, name))
-      else if (!present.has(name)) await linkOrCopy(join(source, name), join(target, name))
+      else if (!present.has(name)) await linkOrCopy(join(source, name), join(target, name), fsCall)
     }
   }
   let target = workDir

@@ -1,4 +1,5 @@
 /** Lists the files of a local dataset: a single file, or everything under a folder. Follows symlinks. */
+import { createHash } from 'node:crypto'
 import type { BigIntStats, Dirent } from 'node:fs'
 import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -57,6 +58,14 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
   return (['sizeBytes', 'mtimeNs', 'ctimeNs', 'inode'] as const).every((key) => a[key] === b[key])
 }
 
+/** A digest that changes with any name, stamp or attribute in a tree. */
+export function stampOfTree({ files, entries }: FoundTree): string {
+  const digest = createHash('sha256').update(JSON.stringify(entries))
+  for (const { path, stamp, attributes } of files)
+    digest.update(`\n${stamp.sizeBytes} ${stamp.mtimeNs} ${stamp.ctimeNs} ${stamp.inode} ${attributes.mode} ${path}`)
+  return digest.digest('hex')
+}
+
 export async function scan(...args: Parameters<typeof scanTree>): Promise<FoundFile[]> {
   return (await scanTree(...args)).files
 }
@@ -106,7 +115,8 @@ export async function scanTree(
       `${root} contains no files${filter?.leftOut.length ? ' besides credential files, which are excluded' : ''}: specify a file or directory that contains data`
     )
   const byPath = (a: { path: string }, b: { path: string }): number => (a.path < b.path ? -1 : 1)
-  const present = new Set(['.', ...[...files, ...entries].map(({ path }) => path)])
+  const hasLinks = entries.some(({ target }) => target !== undefined)
+  const present = new Set(hasLinks ? ['.', ...[...files, ...entries].map(({ path }) => path)] : [])
   // A link to something that is left out stays a copy.
   const kept = entries.filter(
     ({ path, target }) => target === undefined || present.has(join(dirname(path), target, '.'))

@@ -108,7 +108,8 @@ export class SetFolder {
     const isWorthWaiting = this.#patience(blob)
     try {
       await this.#populate(blob, async (file, to) => {
-        while (!blob.hasFile(file) && isWorthWaiting()) await delay(POLL_MS, undefined, { signal: this.#options.signal })
+        while (!blob.hasFile(file) && isWorthWaiting())
+          await delay(POLL_MS, undefined, { signal: this.#options.signal })
         blob.linkEarly(file, to)
         linked.push(file)
       })
