@@ -4,6 +4,7 @@
  */
 import type { Entry } from './bench.ts'
 import { DATA_BENCHES } from './data/registry.ts'
+import { ROWS as RSYNC_ROWS } from './job/rsync-rows.ts'
 import { LAB_BENCHES } from './lab/registry.ts'
 import { MAP_BENCHES } from './map/registry.ts'
 import { NET_BENCHES } from './net/registry.ts'
@@ -53,6 +54,11 @@ const MAIN_BENCHES: Entry[] = [
     isBlackBox: true,
     load: async () => (await import('./job/small-files.ts')).growthBench
   },
+  ...RSYNC_ROWS.map((row) => ({
+    names: [row.name],
+    isBlackBox: true,
+    load: async () => (await import('./job/beside-rsync.ts')).benchOf(row)
+  })),
   { names: ['s3_over_rclone', 's3_over_rclone_unchecked'], load: async () => (await import('./data/bucket.ts')).bench },
   {
     names: ['environment_add_over_goal', 'environment_add_s', 'environment_add_uv_s'],

@@ -16,10 +16,15 @@ export function sshCommand({ folder }: BenchTestnet): string[] {
 }
 
 /**
- * Starts an SSH server on each provider, pinned to one core to match its jobs.
+ * Starts an SSH server on each provider.
  * @param processes collects the servers, which the caller must kill
+ * @param isPinned whether each gets one core, to match its provider's jobs
  */
-export async function startSshServers(net: BenchTestnet, processes: ChildProcess[]): Promise<void> {
+export async function startSshServers(
+  net: BenchTestnet,
+  processes: ChildProcess[],
+  { isPinned = true } = {}
+): Promise<void> {
   const key = join(net.folder, 'key')
   for (const file of [key, `${key}-host`]) await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])
   mkdirSync('/run/sshd', { recursive: true })
@@ -31,7 +36,8 @@ export async function startSshServers(net: BenchTestnet, processes: ChildProcess
       'StrictModes=no',
       'PidFile=none'
     ]
-    const argv = ['taskset', '-c', String(core), SSHD, '-D', '-f', '/dev/null', ...options.flatMap((o) => ['-o', o])]
+    const pin = isPinned ? ['taskset', '-c', String(core)] : []
+    const argv = [...pin, SSHD, '-D', '-f', '/dev/null', ...options.flatMap((o) => ['-o', o])]
     const [file = '', ...args] = inNamespace(namespace, argv)
     processes.push(spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] }))
     const [, ...login] = inNamespace(net.requester.namespace, [...sshCommand(net), `root@${address}`, 'true'])
