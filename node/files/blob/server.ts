@@ -6,11 +6,11 @@ import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { Slots } from '../../core/slots.ts'
 import { readFrames, sendAll } from '../../network/p2p/frames.ts'
-import { type BlobError, BlobErrorCode, blobReadError } from './errors.ts'
+import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
 import type { ServedBlob } from './source.ts'
 import { type BlobRequest, decodeRequest, encodeReply, MAX_REPLY_BYTES, MAX_REQUEST_BYTES, sendChunks } from './wire.ts'
 
-/** Maximum concurrent streams, per peer and in total. */
+/** Maximum concurrent streams, per peer and in total. Further ones get the reply `busy`, and are closed. */
 const MAX_STREAMS_PER_PEER = 16
 const MAX_STREAMS = 256
 /**
@@ -55,11 +55,8 @@ export class BlobServer {
   }
 
   async serve(stream: Stream, from: PeerId): Promise<void> {
-    using slot = this.#stopping.signal.aborted ? undefined : this.#streams.take(from)
-    if (slot === undefined) {
-      stream.abort(new Error('too many concurrent streams'))
-      return
-    }
+    if (this.#stopping.signal.aborted) return stream.abort(new Error('this node is stopping'))
+    using slot = this.#streams.take(from)
     const samePeerClient = [...this.#clients].find((client) => client.from === from)
     const responseSlots = samePeerClient?.responseSlots ?? new Semaphore(MAX_RESPONSES_PER_PEER)
     const closed = new AbortController()
@@ -71,7 +68,8 @@ export class BlobServer {
       clearTimeout(firstRequestTimer)
       idleTimer.refresh()
     }
-    const client: Client = { from, responseSlots, onActivity, closed: closed.signal, sending: new Set() }
+    const hasSlot = slot !== undefined
+    const client: Client = { from, hasSlot, responseSlots, onActivity, closed: closed.signal, sending: new Set() }
     this.#clients.add(client)
     using _ = addAbortListener(this.#stopping.signal, () => stream.abort(new Error('this node is stopping')))
     try {
@@ -91,7 +89,7 @@ export class BlobServer {
 
   /**
    * Whether a file may still be in transit. Delivery is certain only when the peer closes the stream, which it does
-   * once it has the file.
+   * only once it has all that it asked for.
    */
   isSending(address: Digest): boolean {
     return [...this.#clients].some(({ sending }) => sending.has(address))
@@ -109,6 +107,7 @@ export class BlobServer {
     let holding: ServedBlob
     let reply: Uint8Array
     try {
+      if (!client.hasSlot) throw new BlobError(BlobErrorCode.busy, 'too many concurrent streams')
       request = decodeRequest(frame)
       holding = await this.#options.find(from, request)
       client.onActivity()
@@ -120,7 +119,7 @@ export class BlobServer {
     } catch (cause) {
       const error = blobReadError(cause)
       await sendAll(stream, framed(encodeReply({ code: error.code, message: error.message })), signal)
-      if (!FINAL_CODES.includes(error.code)) return
+      if (client.hasSlot && !FINAL_CODES.includes(error.code)) return
       // Reported once per stream. To retry, the peer must open a new stream.
       this.#options.onRefused?.(from, error)
       await stream.close()
@@ -156,6 +155,8 @@ export class BlobServer {
 
 interface Client {
   from: PeerId
+  /** False for a stream beyond the limits. */
+  hasSlot: boolean
   /** Limits concurrent responses. Shared by all streams of a peer. */
   responseSlots: Semaphore
   /** Resets the stream's timeouts. Must be called on any activity. */

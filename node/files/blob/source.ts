@@ -176,9 +176,9 @@ export class RemoteDataset implements ServedBlob {
   async #download(index: number): Promise<Uint8Array | undefined> {
     const { digest, chunks } = this.#manifest
     const { length } = chunks[index]!
-    for await (const { bytes } of this.#hub?.read(digest, [{ index, length }], AbortSignal.timeout(READ_TIMEOUT_MS)) ??
-      [])
-      return bytes
-    return undefined
+    const reply = this.#hub?.read(digest, [{ index, length }], AbortSignal.timeout(READ_TIMEOUT_MS))
+    // Leaving a reply early would abort its stream, and with it the downloads of other chunks.
+    const [chunk] = await Array.fromAsync(reply ?? [])
+    return chunk?.bytes
   }
 }

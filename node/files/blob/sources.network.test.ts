@@ -11,7 +11,7 @@ import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { fetchBlob } from './fetch.ts'
 import { fetchManifest } from './fetch-manifest.ts'
-import type { ServedBlob } from './source.ts'
+import { RemoteDataset, type ServedBlob } from './source.ts'
 import { blobRoute } from './http-route.ts'
 import { HttpSource } from './http-source.ts'
 import { StreamSource } from './stream-source.ts'
@@ -87,6 +87,48 @@ test('a stream that has closed before it is handed over is replaced', async (t) 
   t.is(into.written.size, 21)
   t.is(streams.length, 2)
   source.close()
+})
+
+test('a source that nobody closes relays all chunks over one stream, and closes it when it is idle', async (t) => {
+  const blob = large()
+  const { servers, streams, openBlobStream } = await startNetwork(t, [{ data: holding(blob) }])
+  const set = new RemoteDataset(
+    blob.manifest,
+    new StreamSource({ peer: servers[0]!.self, scope, open: openBlobStream })
+  )
+  const chunks = await Promise.all(blob.chunks.map(async (_, index) => await set.read(index)))
+  t.true(Buffer.concat(chunks.map((chunk) => chunk!)).equals(Buffer.concat(blob.chunks)))
+  t.is(streams.length, 1)
+  await once(streams[0]!, 'close')
+  t.is(streams[0]!.status, 'closed')
+  t.is((await set.read(20))?.length, 70_000)
+})
+
+test('a peer with too many streams is busy, until some of them are closed', async (t) => {
+  const blob = large()
+  const { manifest } = blob
+  const isFull = Promise.withResolvers<void>()
+  const isReleased = Promise.withResolvers<void>()
+  let served = 0
+  const waitForRelease = async (): Promise<typeof manifest> => {
+    if (++served === 16) isFull.resolve()
+    await isReleased.promise
+    return manifest
+  }
+  const { servers, openBlobStream } = await startNetwork(t, [{ data: { ...holding(blob), manifest: waitForRelease } }])
+  const newSource = (): StreamSource => new StreamSource({ peer: servers[0]!.self, scope, open: openBlobStream })
+  const sources = Array.from({ length: 16 }, newSource)
+  // libp2p resets a new connection that begins with this many streams at once.
+  await sources[0]!.have(manifest.digest, quiet())
+  const asked = sources.map(async (source) => await source.manifest(manifest.digest, quiet()))
+  await Promise.race([isFull.promise, ...asked])
+  const late = newSource()
+  await t.throwsAsync(late.manifest(manifest.digest, quiet()), { code: 'busy' })
+  isReleased.resolve()
+  await Promise.all(asked)
+  for (const source of sources) source.close()
+  t.is((await fetchManifest(manifest.digest, [late], quiet())).digest, manifest.digest)
+  late.close()
 })
 
 test('a blob is fetched over a few HTTP connections that stay open', async (t) => {

@@ -25,6 +25,8 @@ import { Queue } from '../../core/queues.ts'
 
 /** The stream is aborted if a reply is pending and the peer sends nothing for this long. */
 const STALL_TIMEOUT_MS = 20_000
+/** A peer allows only a few streams at once, so one without requests is closed after this long. */
+const IDLE_CLOSE_MS = 5_000
 
 export interface StreamSourceOptions {
   peer: PeerId
@@ -44,9 +46,10 @@ interface Connection {
   /** The number of requests that await a reply. */
   pending: number
   stall: NodeJS.Timeout
+  idle: NodeJS.Timeout
 }
 
-/** If a reply is not read to its end, the stream is closed and the next request opens another. */
+/** The stream is closed when it is idle, or if a reply is not read to its end. The next request opens another. */
 export class StreamSource implements BlobSource {
   readonly id: PeerId
   readonly isComplete: boolean
@@ -131,6 +134,7 @@ export class StreamSource implements BlobSource {
       throw sourceError(error, this.id, signal)
     } finally {
       connection.pending -= 1
+      connection.idle.refresh()
       if (!isReplyConsumed) connection.stream.abort(new Error('the reply was not read to its end'))
       replyRead.resolve()
     }
@@ -159,19 +163,28 @@ export class StreamSource implements BlobSource {
     const { open, peer } = this.#options
     const stream = await open(peer, signal).catch((cause: unknown) => {
       signal.throwIfAborted()
-      throw new BlobError(BlobErrorCode.unavailable, (cause as Error).message, { cause })
+      const error = cause as Error & { cause?: Error }
+      const isBusy = error.cause?.name === 'TooManyOutboundProtocolStreamsError'
+      throw new BlobError(isBusy ? BlobErrorCode.busy : BlobErrorCode.unavailable, error.message, { cause })
     })
     const onStall = (): void => {
       if (connection.pending > 0) stream.abort(new Error(`no data received for ${STALL_TIMEOUT_MS / 1000} s`))
+    }
+    const onIdle = (): void => {
+      if (connection.pending === 0 && this.#stream === stream) this.close()
     }
     const connection: Connection = {
       stream,
       reader: new ByteReader(piecesOf(stream), () => connection.stall.refresh()),
       replies: new Queue(),
       pending: 0,
-      stall: setTimeout(onStall, STALL_TIMEOUT_MS).unref()
+      stall: setTimeout(onStall, STALL_TIMEOUT_MS).unref(),
+      idle: setTimeout(onIdle, IDLE_CLOSE_MS).unref()
     }
-    stream.addEventListener('close', () => clearTimeout(connection.stall))
+    stream.addEventListener('close', () => {
+      clearTimeout(connection.stall)
+      clearTimeout(connection.idle)
+    })
     return connection
   }
 }

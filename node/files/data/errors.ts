@@ -45,6 +45,12 @@ export class ResultGoneError extends DataError {
   }
 }
 
+/** The provider that stores an earlier job's result is online, but has not sent it. */
+export function holderBusyError(name: string, job: JobId, cause: unknown): DataError {
+  const message = `dataset ${name}: the provider that stores the result of ${job} is too busy to send it: try again later`
+  return new DataError(DataErrorCode.source, message, { cause })
+}
+
 /** The files of a dataset differ from those that were hashed. */
 export class ChangedDatasetError extends DataError {
   readonly dataset: string

@@ -2,18 +2,24 @@
 import { chmodSync, utimesSync } from 'node:fs'
 import { rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import { secondsOf } from '../blob/manifest.ts'
+import { type Manifest, secondsOf } from '../blob/manifest.ts'
 import * as z from 'zod'
+import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { asDiskError } from '../blob/file-io.ts'
 import { CachedBlob } from '../blob/cached-blob.ts'
+import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { fetchBlob } from '../blob/fetch.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { checkPaths } from './scan.ts'
 import { createTree, ifSupported } from './set-tree.ts'
+
+/** The timeout for fetching a result's manifest from its provider, and how long a busy provider is asked again. */
+const MANIFEST_TIMEOUT_MS = 20_000
+const BUSY_TIMEOUT_MS = 300_000
 
 const COUNT = z.int().min(0)
 const KEPT_RESULT_SCHEMA = z.object({
@@ -31,6 +37,28 @@ export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>
 /** Parses a provider's response. Returns undefined if it is not a valid `KeptResult`. */
 export function parseKeptResult(value: unknown): KeptResult | undefined {
   return KEPT_RESULT_SCHEMA.safeParse(value).data
+}
+
+/** Whether a provider was reached, but refused or reset the stream. That says nothing about the results it stores. */
+export function isHolderBusy(error: unknown): boolean {
+  return error instanceof BlobError && (error.code === BlobErrorCode.busy || error.code === BlobErrorCode.cut)
+}
+
+/** @param isOnlyCopy whether it is worth waiting for a busy provider */
+export async function fetchKeptManifest(
+  address: Digest,
+  source: BlobSource,
+  isOnlyCopy: boolean,
+  signal = new AbortController().signal
+): Promise<Manifest> {
+  const deadlineMonoMs = performance.now() + (isOnlyCopy ? BUSY_TIMEOUT_MS : 0)
+  for (;;) {
+    try {
+      return await fetchManifest(address, [source], AbortSignal.any([signal, AbortSignal.timeout(MANIFEST_TIMEOUT_MS)]))
+    } catch (error) {
+      if (!isHolderBusy(error) || performance.now() >= deadlineMonoMs) throw error
+    }
+  }
 }
 
 /**

@@ -1,12 +1,15 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import test from 'ava'
-import { memoryBlob, memorySource } from '../blob/_sources.ts'
+import { type MemoryBlob, memoryBlob, memorySource } from '../blob/_sources.ts'
+import { BlobError } from '../blob/errors.ts'
+import type { BlobSource } from '../blob/source.ts'
 import { testHub } from '../models/_hub.ts'
 import { Models } from '../models/models.ts'
 import type { Section } from '../../core/store/database.ts'
 import { openStore } from '../../core/store/store.ts'
 import { noise, scratch, writeSet } from './_sets.ts'
+import type { KeptResult } from './kept-result.ts'
 import { DataLibrary } from './library.ts'
 import { type JobData, OwnSets } from './own-sets.ts'
 
@@ -89,19 +92,48 @@ test('files of a hub that the user named are passed on, also after a restart', a
   }
 })
 
+function keptByAlice(): { blob: MemoryBlob; kept: KeptResult & { peer: string } } {
+  const blob = memoryBlob({ model: [300] })
+  const manifest = { sha256: blob.manifest.digest, sizeBytes: blob.manifest.bytes.length }
+  return { blob, kept: { peer: 'alice', manifest, sizeBytes: 300, untilAt: 0, addrs: ['/a'] } }
+}
+
+test('30 steps that each read a stored result leave no stream to its provider open', async (t) => {
+  const store = await openStore({ dir: await scratch(t) })
+  t.teardown(async () => await store.close())
+  const { blob, kept } = keptByAlice()
+  let openCount = 0
+  const keptSource = (): BlobSource => {
+    openCount++
+    return { ...memorySource('alice', blob), close: () => void openCount-- }
+  }
+  const sets = new OwnSets({ library: new DataLibrary(store.data), keptSource, dataOf: () => [] })
+  for (let step = 0; step < 30; step++) await sets.resolve([{ name: 'last', from: JOB, kept }])
+  t.is(openCount, 0)
+})
+
+for (const code of ['busy', 'cut'] as const)
+  test(`a result is not lost because its provider's streams are ${code} for a while`, async (t) => {
+    const store = await openStore({ dir: await scratch(t) })
+    t.teardown(async () => await store.close())
+    const { blob, kept } = keptByAlice()
+    let requests = 0
+    const manifest = async (): Promise<Uint8Array> => {
+      // That is one more than `fetchManifest` tries by itself.
+      if (++requests < 6) throw new BlobError(code, 'too many concurrent streams')
+      return blob.manifest.bytes
+    }
+    const keptSource = (): BlobSource => ({ ...memorySource('alice', blob), manifest })
+    const sets = new OwnSets({ library: new DataLibrary(store.data), keptSource, dataOf: () => [] })
+    t.like(await sets.resolve([{ name: 'last', from: JOB, kept }]), [{ root: `job:${JOB}`, sizeBytes: 300 }])
+  })
+
 test('the result of an earlier job comes from its provider, and from this disk only if that is gone', async (t) => {
   const store = await openStore({ dir: await scratch(t) })
   t.teardown(async () => await store.close())
   const dir = await writeSet(await scratch(t), { copy: noise(200, 1) })
-  const blob = memoryBlob({ model: [300] })
-  const { digest, bytes } = blob.manifest
-  const kept = {
-    peer: 'alice',
-    manifest: { sha256: digest, sizeBytes: bytes.length },
-    sizeBytes: 300,
-    untilAt: 0,
-    addrs: ['/a']
-  }
+  const { blob, kept } = keptByAlice()
+  const { digest } = blob.manifest
   const library = new DataLibrary(store.data)
   let provider = memorySource('alice', blob)
   const sets = new OwnSets({ library, keptSource: () => provider, dataOf: () => data })

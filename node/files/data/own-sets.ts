@@ -6,15 +6,21 @@ import type { Blob, Dataset, Digest, JobId, PeerId } from '../../../protocol/mes
 import type { Placement } from '../archive/include/included.ts'
 import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
-import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { contentDigestOf, type Manifest } from '../blob/manifest.ts'
 import { isHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
-import { ChangedDatasetError, DataError, DataErrorCode, withDatasetName, ResultGoneError } from './errors.ts'
+import {
+  ChangedDatasetError,
+  DataError,
+  DataErrorCode,
+  holderBusyError,
+  withDatasetName,
+  ResultGoneError
+} from './errors.ts'
 import type { DatasetCopies } from './dataset-copies.ts'
 import type { InPlaceSet } from './in-place.ts'
-import type { KeptResult } from './kept-result.ts'
+import { fetchKeptManifest, isHolderBusy, type KeptResult } from './kept-result.ts'
 import { checkName, type DataLibrary, keyOf } from './library.ts'
 import { isUrl, redactedUrl } from '../buckets/address.ts'
 import type { Buckets } from '../buckets/buckets.ts'
@@ -60,9 +66,6 @@ export interface JobData extends Dataset, Pick<Placement, 'except'> {
   /** The bucket's endpoint. */
   endpoint?: string
 }
-
-/** The timeout for fetching a result's manifest from its provider. */
-const RESULT_MANIFEST_TIMEOUT_MS = 20_000
 
 /** A resolved dataset. For a job's result, `keptBy` lists the providers that store it. */
 interface FoundSet extends Pick<JobData, 'root' | 'keptBy'> {
@@ -136,7 +139,7 @@ export class OwnSets {
         from === undefined
           ? ((await this.#findAtUrl(dataset, signal)) ??
             (await this.#find(dataset, path ?? library.path(name), owner, command)))
-          : await this.#findResult(dataset, from, owner)
+          : await this.#findResult(dataset, from, owner, signal)
       const { root, sealed, holding, hub, keptBy, endpoint, copy } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
       this.#openSets.set(keyOf(copy ?? root, manifest.sha256), Promise.resolve(holding))
@@ -207,20 +210,29 @@ export class OwnSets {
   }
 
   /** Fetches the manifest of a job's result from the provider that stores it. Falls back to the local copy. */
-  async #findResult({ name, path, kept, listing, copy }: RequestedData, job: JobId, owner?: JobId): Promise<FoundSet> {
+  async #findResult(
+    { name, path, kept, listing, copy }: RequestedData,
+    job: JobId,
+    owner?: JobId,
+    signal?: AbortSignal
+  ): Promise<FoundSet> {
     const { keptSource } = this.#options
     let fetchError: unknown
     if (kept !== undefined && keptSource !== undefined) {
       const { peer, addrs, manifest } = kept
       const source = keptSource(peer)
       try {
-        const sealed = await fetchManifest(manifest.sha256, [source], AbortSignal.timeout(RESULT_MANIFEST_TIMEOUT_MS))
+        const sealed = await fetchKeptManifest(manifest.sha256, source, path === undefined, signal)
         return { root: jobAddress(job), sealed, holding: new RemoteDataset(sealed, source), keptBy: [{ peer, addrs }] }
       } catch (error) {
-        source.close?.()
+        signal?.throwIfAborted()
         fetchError = error
+      } finally {
+        // Most members download from the provider itself. If one asks this node, the source opens another stream.
+        source.close?.()
       }
     }
+    if (path === undefined && isHolderBusy(fetchError)) throw holderBusyError(name, job, fetchError)
     if (path === undefined) throw new ResultGoneError(name, job, { cause: fetchError })
     return await this.#find({ name, listing, copy, isResult: true }, path, owner).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
