@@ -1,5 +1,7 @@
+import { randomBytes } from 'node:crypto'
 import {
   chmodSync,
+  existsSync,
   linkSync,
   lstatSync,
   lutimesSync,
@@ -10,6 +12,7 @@ import {
   readlinkSync,
   rmSync,
   symlinkSync,
+  truncateSync,
   utimesSync,
   writeFileSync
 } from 'node:fs'
@@ -284,6 +287,29 @@ test('a folder that is too large is refused with advice, and leaves no file', as
     message: /more than 1 files/
   })
   t.deepEqual(readdirSync(into), [])
+})
+
+test('a folder that is clearly too large is refused before anything is packed', async (t) => {
+  const into = join(folder(t), 'into')
+  const noisy = folder(t)
+  for (const name of ['a', 'b', 'c']) writeFileSync(join(noisy, name), randomBytes(200_000))
+  await t.throwsAsync(packDirectory(noisy, { into, maxBytes: 500_000 }), { message: /packs to more than/ })
+  const sparse = folder(t, { zeros: '' })
+  truncateSync(join(sparse, 'zeros'), 5 * 2 ** 30)
+  await t.throwsAsync(packDirectory(sparse, { into }), { message: /unpacks to more than 4096 MiB/ })
+  t.false(existsSync(into))
+})
+
+test('a folder that only just fits is packed, also if only distant repetitions make it fit', async (t) => {
+  const block = randomBytes(2 ** 19)
+  const contents = [Buffer.concat([block, block, block]), Buffer.concat([block, Buffer.alloc(40_000)])]
+  for (const content of contents) {
+    const dir = folder(t)
+    writeFileSync(join(dir, 'data'), content)
+    const { sizeBytes } = await packDirectory(dir, { into: folder(t) })
+    t.true(sizeBytes < content.length)
+    t.like(await packDirectory(dir, { into: folder(t), maxBytes: sizeBytes }), { sizeBytes })
+  }
 })
 
 test('a missing folder, a file instead of a folder, and an abort give different errors', async (t) => {

@@ -19,7 +19,7 @@ import {
   stampOf
 } from './pack-cache.ts'
 import { SecretSearch, type Secrets, secretsIn } from './secret-search.ts'
-import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
+import { compress, compressEntries, compressLongEntries, FRAME_START, WINDOW_BYTES } from './segments.ts'
 import { deletedFileMessage, isGone, type SelectedEntry, unreadableFileError } from './select.ts'
 import { ChangedError, entryHeader, FILE_GREW_WARNING, paddingOf, type WrittenFiles } from './write-tar.ts'
 
@@ -33,6 +33,13 @@ const MAX_GROUP_BYTES = 32 * 1024
 const CHUNK_BYTES = 1 << 20
 /** The maximum number of attempts to read a small file that is being written to. */
 const MAX_READS = 20
+
+const SAMPLE_COUNT = 64
+const SAMPLE_BYTES = 256 * 1024
+/** Its multiples are spread evenly, and fall in step with no pattern in the files. */
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2
+/** The share of the files that the samples may have missed. */
+const SAMPLE_MARGIN = 0.1
 
 interface GroupEntry extends Pick<SelectedEntry, 'path' | 'type' | 'target'> {
   info: Stats
@@ -219,6 +226,59 @@ export class GroupPacker {
       return undefined
     }
   }
+}
+
+/**
+ * Whether samples show that the entries compress to well over `maxBytes`, which packing would take long to find out.
+ * Close cases are left to the packing.
+ */
+export async function clearlyExceeds(
+  dir: string,
+  entries: readonly SelectedEntry[],
+  maxBytes: number
+): Promise<boolean> {
+  // Smaller files are compressed together, so a sample of one says little.
+  const files = entries.filter(({ type, sizeBytes }) => type === 'file' && sizeBytes >= OWN_SEGMENT_BYTES)
+  const totalBytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  if (totalBytes <= maxBytes) return false
+  const pause = pacer()
+  // Samples without their context are quick, and suffice for most folders that fit. They miss distant repetitions.
+  for (const contextBytes of [0, WINDOW_BYTES]) {
+    const ratios: number[] = []
+    let fileStart = 0
+    const nextPosition = (): number =>
+      ((ratios.length + ((ratios.length * GOLDEN_RATIO) % 1)) * totalBytes) / SAMPLE_COUNT - fileStart
+    for (const { path, sizeBytes } of files) {
+      while (nextPosition() < sizeBytes) {
+        ratios.push(sampledRatio(dir, path, nextPosition(), contextBytes))
+        await pause()
+      }
+      fileStart += sizeBytes
+    }
+    if (lowestLikelyMean(ratios) * (1 - SAMPLE_MARGIN) * totalBytes <= maxBytes) return false
+  }
+  return true
+}
+
+/** How much each byte near `position` adds to the compressed size of the `contextBytes` before it. */
+function sampledRatio(dir: string, path: string, position: number, contextBytes: number): number {
+  const start = position - (position % SAMPLE_BYTES)
+  const before = Math.min(start, contextBytes)
+  try {
+    using file = new SourceFile(dir, path)
+    const bytes = file.read(start - before, before + Math.min(SAMPLE_BYTES, file.info.size - start))
+    const addedBytes = compress(bytes).length - compress(bytes.subarray(0, before)).length
+    return bytes.length > before ? addedBytes / (bytes.length - before) : 0
+  } catch {
+    // The packing reports a file that has changed or cannot be read.
+    return 0
+  }
+}
+
+/** The mean, less three standard errors. */
+function lowestLikelyMean(samples: readonly number[]): number {
+  const mean = samples.reduce((sum, each) => sum + each, 0) / samples.length
+  return mean - (3 * Math.hypot(...samples.map((each) => each - mean))) / samples.length
 }
 
 function foundIn(group: PackedGroup): Found {

@@ -16,7 +16,7 @@ import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { archiveBytesOf, groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
 import { BaseArchive, CachedArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
-import { GroupPacker } from './pack-groups.ts'
+import { clearlyExceeds, GroupPacker } from './pack-groups.ts'
 import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
@@ -117,6 +117,13 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     dir === ''
       ? { entries: [], leftOut: [], warnings: [], outerLinks: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository, included: options.included })
+  if (await clearlyExceeds(dir, entries, maxBytes)) throw tooLargeError(dir, entries, maxBytes)
+  const checkUnpackedSize = (unpackedBytes: number, packedBytes: number): void => {
+    const { maxUnpackedBytes } = limitsFor(packedBytes)
+    if (unpackedBytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
+  }
+  const selectedBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  checkUnpackedSize(selectedBytes, maxBytes)
   using earlier = cache?.take(dir)
   const partial = join(into, `.partial-${randomUUID()}`)
   const gitParent = `${partial}-git`
@@ -145,8 +152,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     await write(source(), partial, signal, checkSize)
     const sizeBytes = archiveBytesOf(packer.groups)
     checkSize(sizeBytes)
-    const { maxUnpackedBytes } = limitsFor(sizeBytes)
-    if (written.bytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
+    checkUnpackedSize(written.bytes, sizeBytes)
     const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier }, options)
     const found = packer.groups.flatMap((group) => group.found ?? [])
     const secrets = [...found.flatMap((each) => each.secrets), ...secretsOfCommit(dir, repository)]

@@ -9,8 +9,11 @@
 import { pipeline, Readable } from 'node:stream'
 import { constants, createZstdCompress, zstdCompressSync } from 'node:zlib'
 
+const WINDOW_LOG = 21
+/** How far back the compressor finds repetitions. */
+export const WINDOW_BYTES: number = 2 ** WINDOW_LOG
 /** Level 3 is zstd's default. Higher levels take more time than they save on most connections. */
-const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windowLog]: 21 }
+const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windowLog]: WINDOW_LOG }
 
 /** The header of a frame with the 2 MiB window set in `params`, and without size and checksum. */
 export const FRAME_START: Buffer = Buffer.from('28b52ffd0058', 'hex')
@@ -64,7 +67,7 @@ function compressHead(head: Buffer, shouldEndSegment: boolean): { blocks: Buffer
   return { blocks: [ENTRY_START_BLOCKS, compress(rest.subarray(0, -RESET_ZEROS)), RESET], rest: Buffer.alloc(0) }
 }
 
-function compress(bytes: Buffer): Buffer {
+export function compress(bytes: Buffer): Buffer {
   const frame = zstdCompressSync(bytes, { params, chunkSize: bytes.length + 1024 })
   return appendableBlocks(frame.subarray(frameHeaderBytes(frame))).blocks
 }
