@@ -259,3 +259,23 @@ for name in ("OK", "__new__"):
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout.trim(), 'True\nrefused', stderr)
 })
+
+test('a large argument is copied once on each side', async (t) => {
+  const node = await callNode(t, undefined, { PYTHONTRACEMALLOC: '1' })
+  node.write({
+    'main.py': `import hashlib, os, tracemalloc, swarm
+
+@swarm.job
+def measure(value):
+    return hashlib.sha256(value).hexdigest(), tracemalloc.get_traced_memory()[1]
+
+value = os.urandom(40_000_000)
+tracemalloc.start()
+digest, there = measure(value)
+here = tracemalloc.get_traced_memory()[1]
+print(digest == hashlib.sha256(value).hexdigest(), here // len(value), there // len(value))
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, 'True 1 1', stderr)
+})

@@ -131,13 +131,15 @@ for line in open("results.txt"):
 test('a checked map has the same bytes for equal items, and yields nothing before it is complete', async (t) => {
   const node = await callNode(t)
   node.write({
-    'worker.py': `import base64, os, pickle, types, swarm
+    'worker.py': `import base64, os, tempfile, types, swarm
 from _swarm_call import __main__ as worker
 from swarm._client import calls
 items, texts = calls.Items([-1], os.getcwd()), []
 piece = types.SimpleNamespace(number=1, path=None, lines=[base64.b64encode(items.pickles[0])], done=texts.append)
 swarm.pieces = lambda: [piece, piece]
-worker._do_pieces(pickle.loads(calls.Packed(abs, os.getcwd(), items, is_checked=True)._data))
+with tempfile.TemporaryDirectory() as folder:
+    os.environ |= calls.Packed(abs, os.getcwd(), items, is_checked=True).write(folder)
+worker.main()
 assert texts[0] == texts[1]
 `,
     'main.py': `${MAP}second = lambda: 2

@@ -10,12 +10,14 @@ import base64
 import contextlib
 import functools
 import inspect
+import io
 import os
 import pathlib
+import pickle
 import sys
 import traceback
 import zlib
-from typing import Any, Callable
+from typing import IO, Any, Callable
 
 from _swarm_call import LARGE, RAISED, RESULT, pickling
 
@@ -28,7 +30,7 @@ def main() -> int:
         _do_pieces(call)
         return 0
     notes: dict[str, Any] = {}
-    ended = outcome(lambda: _observed(call, notes, *pickling.loads(call["function"])))
+    ended = outcome(lambda: _observed(call, notes, *call["load"]()))
     path = os.path.join(os.environ["SWARM_OUTPUT"], RESULT)
     with open(f"{path}.part", "wb") as file:
         file.write(pickling.result(ended | notes))
@@ -66,13 +68,23 @@ def _packed(value: Any) -> bytes:
 
 
 def _given() -> dict[str, Any]:
+    """The description of the call. Its `load` unpickles the function, which follows it."""
     text = os.environ.pop("SWARM_CALL", None)
-    if text is None:
-        data = pathlib.Path(__file__).with_name(LARGE).read_bytes()
-    else:
-        data = zlib.decompress(base64.b64decode(text))
-    call: dict[str, Any] = pickling.loads(data)
-    return call
+
+    def opened() -> IO[bytes]:
+        if text is None:
+            return pathlib.Path(__file__).with_name(LARGE).open("rb")
+        return io.BytesIO(zlib.decompress(base64.b64decode(text)))
+
+    def load() -> Any:
+        with opened() as file:
+            file.seek(start)
+            return pickling.load(file)
+
+    with opened() as file:
+        call: dict[str, Any] = pickle.load(file)
+        start = file.tell()
+    return call | {"load": load}
 
 
 def _run(function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
@@ -107,7 +119,7 @@ def _do_pieces(call: dict[str, Any]) -> None:
 
     # The standard output is that of the pieces.
     os.dup2(2, 1)
-    load = functools.lru_cache(maxsize=1)(pickling.loads)
+    load = functools.lru_cache(maxsize=1)(call["load"])
     outlines: dict[str, Any] | None = None
     # The data of `self` and of a partial's arguments.
     bound: dict[str, Any] = {}
@@ -115,7 +127,7 @@ def _do_pieces(call: dict[str, Any]) -> None:
     def run(item: Any, notes: dict[str, Any], ends_piece: bool) -> Any:
         nonlocal outlines
         # If the function cannot be loaded, each item says so.
-        function = load(call["function"])
+        function = load()
         args = (item if isinstance(item, pathlib.Path) else pickling.loads(base64.b64decode(item)),)
         # Checked results are compared byte for byte, and notes on more than the item depend on what this worker ran before.
         if outlines is None and not call["is_checked"]:
@@ -145,7 +157,7 @@ def _do_pieces(call: dict[str, Any]) -> None:
 
     # Files that modules write on import stay for all pieces only if they are written before the loop.
     with contextlib.suppress(BaseException):
-        load(call["function"])
+        load()
     for piece in swarm.pieces():
         items = piece.lines if piece.path is None else [pickling.input_file(piece.path, call["files"][piece.number - 1])]
         ended = [end(item, at == len(items)) for at, item in enumerate(items, 1)]

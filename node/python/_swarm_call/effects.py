@@ -67,7 +67,8 @@ def _arguments(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) ->
         values["the argument `self`"] = function.__self__
     elif not state.is_code(function):
         values["the argument `self`"] = function
-    return values
+    # These cannot change, and a long text or `bytes` would be hashed for nothing.
+    return {name: each for name, each in values.items() if type(each) not in fingerprints.SCALARS}
 
 
 def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:

@@ -23,7 +23,7 @@ import types
 import weakref
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 
 from . import classes, exceptions, library, reducers, state
 from .library import cloudpickle
@@ -225,12 +225,17 @@ def result(value: Any) -> bytes:
 
 
 def loads(data: bytes) -> Any:
-    """The first pickle of `data`. Any others are lists of calls that give the project's modules the client's state."""
-    file = io.BytesIO(data)
+    return load(io.BytesIO(data))
+
+
+def load(file: IO[bytes]) -> Any:
+    """The next pickle of a file. Any others are lists of calls that give the project's modules the client's state."""
+    start, end = file.tell(), file.seek(0, os.SEEK_END)
+    file.seek(start)
     unpickler = _Unpickler(file)
     value = unpickler.load()
     steps = []
-    while file.tell() < len(data):
+    while file.tell() < end:
         steps += unpickler.load()
     for function, *arguments in steps:
         function(*arguments)

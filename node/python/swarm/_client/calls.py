@@ -23,6 +23,8 @@ from swarm._client import changes, notices, project, sources
 
 # Linux lets a variable have 128 KiB. What is larger travels as a file.
 _MAX_VARIABLE = 100_000
+# A larger call hardly ever fits, and compressing it would take longer than sending it.
+_MAX_COMPRESSED = 10 * _MAX_VARIABLE
 _MAX_DEPTH = 10
 
 
@@ -43,10 +45,11 @@ class Packed:
         self.names_data = any(path.startswith("/data/") for path in named | call.literals)
         self.outside = sorted(path for path in named if _is_outside(path, folder))
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
-        given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
+        given: dict[str, Any] = {"paths": paths, "pieces": items is not None, "files": items and items.files}
         given["is_checked"] = is_checked
         given["has_views"] = call.has_views
-        self._data = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0]
+        # The function follows as it is, since nesting its pickle would copy the arguments on both sides.
+        self._parts = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0], call.data
 
     def notices(self, env: Mapping[str, Any]) -> list[str]:
         """How a job with the variables `env` will differ from a local call."""
@@ -60,12 +63,13 @@ class Packed:
             shutil.copyfile(path, os.path.join(own, os.path.basename(path)))
         # Both sides need the same version. This one file is all of it, and begins with its licence.
         shutil.copyfile(cloudpickle.__file__, os.path.join(own, library.UPLOADED))
-        text = base64.b64encode(zlib.compress(self._data)).decode()
-        # As long as only a variable changes, providers have the files already.
-        if len(text) <= _MAX_VARIABLE:
-            return {"SWARM_CALL": text}
+        if sum(map(len, self._parts)) <= _MAX_COMPRESSED:
+            text = base64.b64encode(zlib.compress(b"".join(self._parts))).decode()
+            # As long as only a variable changes, providers have the files already.
+            if len(text) <= _MAX_VARIABLE:
+                return {"SWARM_CALL": text}
         with open(os.path.join(own, _swarm_call.LARGE), "wb") as file:
-            file.write(self._data)
+            file.writelines(self._parts)
         return {}
 
 
