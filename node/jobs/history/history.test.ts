@@ -1,12 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import test, { type ExecutionContext } from 'ava'
 import { type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { jobOf } from '../../app/http/_samples.ts'
 import type { JobView } from '../job.ts'
 import { openStore } from '../../core/store/store.ts'
 import { ENTRIES_PER_SLICE, History, type HistoryEntry } from './history.ts'
+import { FailedProviders } from './past-failures.ts'
 import { listJobs } from './pages.ts'
 
 const DAY_MS = 86_400_000
@@ -57,6 +59,30 @@ test('what the state says of a job counts more than its entry, and it is listed 
     jobs.map(({ name }) => name),
     ['new']
   )
+})
+
+test('a page reads the parents of its own jobs only, however many are in the state', async (t) => {
+  const history = await historyOf(t, [])
+  const get = mock.method(history, 'get')
+  const live = hours(100).map((hour) => viewOf(hour))
+  const page = await listJobs(live.toReversed(), history, { limit: 2 })
+  t.deepEqual([idsIn(page), page.next], [[idOf(1), idOf(2)], idOf(2)])
+  t.is(get.mock.callCount(), 3)
+})
+
+test('the providers that failed recent jobs are known after one read of the history', async (t) => {
+  const endedBy = (hoursAgo: number, peer: string, cause: Outcome['cause'] = 'provider-lost'): JobView =>
+    viewOf(hoursAgo, { outcome: { cause, exitCode: 0, signal: '', peer, detail: '', lastLines: [] } })
+  const ann = endedBy(2, 'ann')
+  const bob = endedBy(1, 'bob')
+  const history = await historyOf(t, [ann, endedBy(3, 'ann'), endedBy(4, 'eve', 'failed'), endedBy(7, 'old')])
+  const reads = mock.method(history, 'newestFirst')
+  const failed = new FailedProviders(history)
+  t.deepEqual(await failed.all({ jobs: {} }, NOW), { ann: ann.endedAt })
+  failed.note(bob)
+  t.deepEqual(await failed.all({ jobs: {} }, NOW), { ann: ann.endedAt, bob: bob.endedAt })
+  t.deepEqual(await failed.all({ jobs: {} }, NOW + 4.5 * 3_600_000), { bob: bob.endedAt })
+  t.is(reads.mock.callCount(), 1)
 })
 
 test('jobs are found by state, age, name, text of the command and the beginning of their id', async (t) => {

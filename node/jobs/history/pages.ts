@@ -65,9 +65,12 @@ async function* mergeJobs(
     (view) =>
       matchesQuery(view, { ...query, parent: undefined }) && (before === undefined || newestFirst(before, view) < 0)
   )
-  const pendingLive = (await withParents(candidates, history))
-    .filter((view) => matchesQuery(view, query) && query.within?.includes(groupKey(view)) !== false)
-    .toSorted(newestFirst)
+  // Each job's parent costs a database read, so only those of one page are read, unless the query is about parents.
+  const isAboutParents = query.parent !== undefined || query.within !== undefined
+  const count = isAboutParents ? Infinity : (query.limit ?? DEFAULT_LIMIT) + 1
+  const pendingLive = (await withParents(candidates.sort(newestFirst).slice(0, count), history)).filter(
+    (view) => matchesQuery(view, query) && query.within?.includes(groupKey(view)) !== false
+  )
   for await (const view of historyJobs(history, query, before)) {
     if (liveIds.has(view.job)) continue
     while (pendingLive[0] !== undefined && newestFirst(pendingLive[0], view) < 0) yield pendingLive.shift() as ListedJob

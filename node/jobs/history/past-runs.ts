@@ -4,6 +4,7 @@
  */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
+import type { Job } from '../../../protocol/requester/job.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { seenRun } from '../../../protocol/requester/running/seen-run.ts'
 import type { History } from './history.ts'
@@ -16,6 +17,8 @@ const MAX_ENTRIES = 2_000
 export class PastRuns {
   readonly #history: Pick<History, 'newestFirst'>
   #loaded: Promise<Map<JobId, SeenRun>> | undefined
+  /** The ended jobs that were examined. A job that changes is a new object. */
+  readonly #examined = new WeakSet<Job>()
 
   constructor(history: Pick<History, 'newestFirst'>) {
     this.#history = history
@@ -31,7 +34,9 @@ export class PastRuns {
     this.#loaded ??= this.#load().catch(() => new Map<JobId, SeenRun>())
     const runs = await this.#loaded
     for (const job of Object.values(requester.jobs)) {
-      const run = job.endedAt === undefined ? undefined : seenRun(job, requester.progress[job.job])
+      if (job.endedAt === undefined || this.#examined.has(job)) continue
+      this.#examined.add(job)
+      const run = seenRun(job, requester.progress[job.job])
       // Progress reports are lost on restart, so keep the history's run if it has a speed.
       if (run !== undefined && runs.get(job.job)?.stepsPerSecond === undefined) runs.set(job.job, run)
     }

@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import test from 'ava'
 import { Alerts } from '../alerts/watch.ts'
 import { TestNetwork } from './_network.ts'
@@ -18,6 +19,18 @@ test('a job is stopped if its submitter leaves before it learns the id', async (
   await t.throwsAsync(requester.submit(await network.submission(), signal), { name: 'AbortError' })
   const [job] = requester.jobs()
   t.like(await requester.wait(job?.job ?? ''), { phase: 'ended', outcome: { cause: 'stopped' } })
+})
+
+test('neither the status nor a submission builds the views of ended jobs', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const requester = await network.start('asker', 'requester')
+  const { job: ended } = await requester.submit(await network.submission())
+  await requester.stop(ended).catch(() => {})
+  await requester.wait(ended)
+  const views = mock.method(requester, 'job')
+  t.deepEqual((await requester.status()).activeJobs, [])
+  await requester.submit(await network.submission())
+  t.false(views.mock.calls.some(({ arguments: [job] }) => job === ended))
 })
 
 test('the rules for alerts can be asked about a real node', async (t) => {

@@ -124,7 +124,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     const clock = this.parts.clocks.view()
     // Set if another running node uses the same identity.
     const twin = this.parts.twins.view()
-    const jobs = this.jobs()
+    const jobs = this.activeJobs()
     return {
       peer: this.peer,
       name: provider.settings.name,
@@ -143,7 +143,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       joining: p2p.joining(),
       connectedPeers: p2p.peers().filter(({ connected }) => connected).length,
       provider,
-      activeJobs: jobs.filter(({ phase }) => phase !== 'ended').map(({ job }) => job),
+      activeJobs: jobs.map(({ job }) => job),
       ...(this.parts.trail.pending.size > 0 && { pendingDeletions: this.parts.trail.pending.size }),
       waitingJobs: jobs.filter(({ phase }) => phase === 'waiting' || phase === 'offered').map(({ job }) => job),
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
@@ -208,7 +208,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       this.provider.history(nowAt - HOSTED_DAYS * DAY_MS, nowAt),
       this.provider.missed(HOSTED_DAYS)
     ])
-    const idle = this.jobs().flatMap((job) => {
+    const idle = this.activeJobs().flatMap((job) => {
       const idle = this.parts.usage.idle(job.job, job.attempt)
       return idle === undefined ? [] : [{ job, idle }]
     })
@@ -253,7 +253,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     leases.reset()
     jobs.reset()
     for (const { phase } of this.provider.view().leases) leases.inc({ phase })
-    for (const { phase } of this.jobs()) if (phase !== 'ended') jobs.inc({ phase })
+    for (const { phase } of this.activeJobs()) jobs.inc({ phase })
     const { pool } = this.provider.view()
     if (pool !== undefined) this.parts.metrics.setPool(pool)
     return await registry.metrics()

@@ -17,7 +17,7 @@ import { JobState } from '../../../protocol/requester/job-states.ts'
 import { isLeadRemoved, lastStarted } from '../../../protocol/requester/losses.ts'
 import { type Funnel, refusalExample } from '../../../protocol/market/funnel.ts'
 import { isRunning, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
-import { type JobId, RefusalCode, type UnitId } from '../../../protocol/messages/messages.ts'
+import { RefusalCode, type UnitId } from '../../../protocol/messages/messages.ts'
 import { minorVersion, sharedPython } from '../../../protocol/fit/versions.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { busyText } from '../../core/text/waiting-for-busy.ts'
@@ -243,12 +243,6 @@ function progressOf(last: JobProgress | undefined): Pick<JobView, 'progress'> {
   const { peer, step, metrics, at } = last
   const finite = Object.entries(metrics).map(([name, value]) => [name, Number.isFinite(value) ? value : null])
   return { progress: { peer, step, at, metrics: Object.fromEntries(finite) as Record<string, number | null> } }
-}
-
-export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord | undefined, wallMs: number): JobView[] {
-  return Object.values(state.requester.jobs)
-    .map((job) => jobView(state, job, recordOf(job.job), wallMs))
-    .sort((a, b) => b.submittedAt - a.submittedAt)
 }
 
 /**

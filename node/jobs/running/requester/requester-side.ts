@@ -19,6 +19,7 @@ import { packageChanges } from '../../package-changes.ts'
 import { rulesOfJob } from '../../people/audience-rules.ts'
 import { MembersError } from '../../members/errors.ts'
 import { listJobs } from '../../history/pages.ts'
+import { FailedProviders } from '../../history/past-failures.ts'
 import { PastRuns } from '../../history/past-runs.ts'
 import { forecastOf } from './forecast.ts'
 import { openDashboard } from './dashboard.ts'
@@ -30,18 +31,18 @@ import { attachTo, JobPorts } from './ports.ts'
 import { memberToReplace } from './replacement.ts'
 import { EarlierJobs } from './earlier-jobs.ts'
 import { findProviders, fitsOnlyArm, type ProviderSearch } from './provider-search.ts'
-import { reportPastFailures } from './past-failures.ts'
 import { jobResult } from './results/results.ts'
 import { trackStoredResult } from './results/stored-result.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
 import { SecretGuard } from '../../secrets/guard.ts'
 import { Submitter } from './submitter.ts'
-import { jobView, jobViews } from '../views.ts'
+import { jobView } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
 import { isInAudience, lacksAttestation, needsAttested } from '../../../../protocol/requester/audience.ts'
-import { gangOf } from '../../../../protocol/requester/job.ts'
+import { gangOf, type Job as ProtocolJob } from '../../../../protocol/requester/job.ts'
+import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
@@ -71,6 +72,7 @@ export class RequesterSide {
   readonly costs: WorkloadCosts
   protected readonly parts: NodeParts
   readonly #pastRuns: PastRuns
+  readonly #failedProviders: FailedProviders
   readonly #ports: JobPorts
   readonly #earlierJobs: EarlierJobs
   readonly #lineage: Lineage
@@ -93,6 +95,7 @@ export class RequesterSide {
       rulesOf: this.#rulesOf
     })
     this.#pastRuns = new PastRuns(parts.history)
+    this.#failedProviders = new FailedProviders(parts.history)
     this.#ports = new JobPorts({
       untilRunning: async (job, signal) => await this.wait(job, { until: 'running', signal }),
       client: parts.client,
@@ -118,6 +121,8 @@ export class RequesterSide {
     })
     const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
       if (event === 'job:planned') queueMicrotask(() => this.#confirmIfAccepted(job))
+      const ended = event === 'job:ended' ? this.#state.requester.jobs[job] : undefined
+      if (ended !== undefined) this.#failedProviders.note(ended)
       // A job that splits a model across providers uses newly measured links to estimate its speed and plan its next
       // attempt.
       if (event === 'network:path' && this.#state.requester.jobs[job]?.spec.split !== undefined) this.#reportLinks()
@@ -145,8 +150,12 @@ export class RequesterSide {
 
   /** Reports this node's history with providers to the state machine, which uses it to rank a job's bids. */
   async #reportProviderHistory({ needs, split }: JobSpec): Promise<void> {
-    const { interpreter, people } = this.parts
-    await reportPastFailures(this.parts, this)
+    const { interpreter, people, proofs, measured, clock } = this.parts
+    const failed = await this.#failedProviders.all(this.#state.requester, clock.wallMs())
+    // Leasing a unit twice at once (`proofs`), a false GPU claim and wrong results (`measured.bad`) also count as
+    // failures.
+    const misbehaving = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
+    interpreter.report({ type: 'pastFailures', failures: { ...failed, ...Object.fromEntries(misbehaving) } })
     if (mayBeMultiNode(needs) || split !== undefined) this.#reportLinks()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: people.contacts })
@@ -266,8 +275,17 @@ export class RequesterSide {
   }
 
   jobs(): Job.JobView[] {
-    const { files, clock } = this.parts
-    return jobViews(this.#state, (job) => files.get(job), clock.wallMs()).map((view) => this.#withConfirmation(view))
+    return this.#viewsOf(Object.values(this.#state.requester.jobs))
+  }
+
+  /** The jobs that have not ended. The state may hold thousands of others, whose views take long to build. */
+  protected activeJobs(): Job.JobView[] {
+    return this.#viewsOf(Object.values(this.#state.requester.jobs).filter(({ state }) => state !== JobState.ended))
+  }
+
+  /** The newest first. */
+  #viewsOf(jobs: readonly ProtocolJob[]): Job.JobView[] {
+    return jobs.map(({ job }) => this.job(job)).sort((a, b) => b.submittedAt - a.submittedAt)
   }
 
   job(job: JobId): Job.JobView {
