@@ -233,11 +233,12 @@ export interface SwarmNode {
   history(job: JobId): Promise<LogEvent[]>
   /**
    * Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gaps or duplicates.
-   * With `marks`, the stderr markers are kept.
+   * With `marks`, the stderr markers are kept. With `tail`, it skips all but that many complete lines, and first
+   * yields an empty chunk with their offset.
    */
   logs(
     job: JobId,
-    options?: { follow?: boolean; offset?: number; marks?: boolean; signal?: AbortSignal }
+    options?: { follow?: boolean; offset?: number; tail?: number | undefined; marks?: boolean; signal?: AbortSignal }
   ): AsyncIterable<LogChunk>
   stop(job: JobId): Promise<void>
   /** Lets a queued job wait for at least `waitMs` from now. It keeps its place. */

@@ -3988,11 +3988,12 @@ export interface Operations {
   }
   /** Get a job's timeline: its event history without messages, reports and receipts. For a long job, this is much smaller */
   'GET /v1/jobs/:job/road': { params: { job: string }; answer: JobTimeline }
-  /** Read the log from a byte offset */
+  /** Read the log, or its `tail` lines */
   'GET /v1/jobs/:job/logs': {
     params: { job: string }
     query?: {
       offset?: string | undefined
+      tail?: string | undefined
       follow?: 'true' | 'false' | undefined
       marks?: 'true' | 'false' | undefined
       keepWaiting?: 'true' | 'false' | undefined

@@ -211,9 +211,12 @@ export function createNodeDouble(): NodeDouble {
       data: node.state.data
     }),
     history: async () => node.state.events,
-    async *logs(job, { follow = false, offset = 0, signal } = {}) {
+    async *logs(job, { follow = false, offset = 0, tail, signal } = {}) {
       view(job)
-      for (let at = offset; ; ) {
+      const lines = Buffer.from(node.state.log).toString('latin1').split('\n')
+      const start = tail === undefined ? offset : node.state.log.length - lines.slice(-tail - 1).join('\n').length
+      if (tail !== undefined) yield { offset: start, bytes: Buffer.alloc(0) }
+      for (let at = start; ; ) {
         const { log, isLogComplete } = node.state
         if (at < log.length) yield { offset: at, bytes: log.subarray(at) }
         at = log.length

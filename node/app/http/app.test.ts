@@ -398,7 +398,7 @@ test('the routes and the operations of the OpenAPI document are the same', async
   t.truthy(document.paths['/v1/jobs']?.['post']?.requestBody)
   t.deepEqual(
     document.paths['/v1/jobs/{job}/logs']?.['get']?.parameters.map(({ name }) => name),
-    ['job', 'offset', 'follow', 'marks', 'keepWaiting']
+    ['job', 'offset', 'tail', 'follow', 'marks', 'keepWaiting']
   )
 })
 

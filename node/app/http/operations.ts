@@ -284,7 +284,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
         ' smaller',
       TimelineSchema
     ],
-    'GET /v1/jobs/:job/logs': ['Read the log from a byte offset', Text, 200, 'application/octet-stream'],
+    'GET /v1/jobs/:job/logs': ['Read the log, or its `tail` lines', Text, 200, 'application/octet-stream'],
     'GET /v1/jobs/:job/reports': [
       'Get the metrics that the program reported over time, in at most 1,000 points',
       jobs.ReportsSchema

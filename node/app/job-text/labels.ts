@@ -15,6 +15,9 @@ const RAY_PREFIX = new RegExp(
 /** With `--per-node`, the lead writes this prefix before each line (`node/lease/runtime/rank-logs.ts`). */
 export const RANK_PREFIX = /^\(rank \d{1,3}, ip=100\.64\.(\d{1,3})\.(\d{1,3})\) /
 
+/** Lines without a prefix or a control character are the lead's, and are printed as they are. Most chunks have only those. */
+const SPECIAL_TEXT = /^\(|[^\P{Cc}\t\n]/mu
+
 /** Longer lines are split, so that a log without line breaks cannot exhaust memory. */
 const MAX_LINE_CHARS = 64 * 1024
 
@@ -66,7 +69,10 @@ export function labelLine(text: string, members: readonly LogSource[]): Labelled
   }
 }
 
-/** @param members called for each line, since a job's members are not known at the start */
+/**
+ * Prints the complete lines of each chunk with one call of `sink.line`.
+ * @param members called for each chunk, since a job's members are not known at the start
+ */
 export function logPrinter(
   sink: Sink,
   members: () => readonly LogSource[],
@@ -76,23 +82,17 @@ export function logPrinter(
   const decoder = new TextDecoder()
   let partialLine = ''
   let lastPrintedAt = now()
-  const print = (line: string): void => {
+  const print = (lines: string): void => {
     lastPrintedAt = now()
-    const currentMembers = members()
-    const { provider, text } = labelLine(line, currentMembers)
-    if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
-    const shown = sink.isTerminal || form === 'unlabelled' ? coloured(text) : text
-    if (form === 'unlabelled' || (form === 'brief' && currentMembers.length <= 1)) return sink.line(shown)
-    const width = Math.max(0, ...currentMembers.map(({ name }) => plain(name).length))
-    const memberIndex = currentMembers.findIndex(({ name }) => name === provider)
-    sink.line(`${providerColor(sink, memberIndex)(`[${plain(provider)}]`.padEnd(width + 2))} ${shown}`)
+    sink.line(formatLines(lines, members(), form, sink))
   }
   return {
     write(bytes) {
       if (form === 'raw') return sink.write(bytes)
-      const lines = (partialLine + decoder.decode(bytes, { stream: true })).split('\n')
-      partialLine = lines.pop() ?? ''
-      for (const line of lines) print(line)
+      const text = partialLine + decoder.decode(bytes, { stream: true })
+      const lastBreak = text.lastIndexOf('\n')
+      partialLine = text.slice(lastBreak + 1)
+      if (lastBreak >= 0) print(text.slice(0, lastBreak))
       // Keep the partial line, because its prefix names the provider.
       const bar = partialLine.slice(0, partialLine.lastIndexOf('\r') + 1)
       if (bar.length > 1 && now() - lastPrintedAt >= BAR_INTERVAL_MS) print(bar)
@@ -107,14 +107,46 @@ export function logPrinter(
   }
 }
 
-/** Prints the log of a job from its beginning, and labels each attempt's lines with the providers of that attempt. */
+/** @param lines separated by line breaks, with none at the end */
+function formatLines(lines: string, members: readonly LogSource[], form: LogForm, sink: Sink): string {
+  const labelled = (): LabelledLine[] => lines.split('\n').map((line) => labelLine(line, members))
+  if (form === 'json')
+    return labelled()
+      .map((line) => JSON.stringify(line))
+      .join('\n')
+  const labels =
+    form === 'unlabelled' || (form === 'brief' && members.length <= 1) ? undefined : labelsOf(members, sink)
+  const labelOf = (provider: string): string => labels?.get(provider) ?? ''
+  if (!SPECIAL_TEXT.test(lines)) {
+    const label = labelOf(labelLine('', members).provider)
+    return label === '' ? lines : label + lines.split('\n').join(`\n${label}`)
+  }
+  const isSanitised = sink.isTerminal || form === 'unlabelled'
+  return labelled()
+    .map(({ provider, text }) => labelOf(provider) + (isSanitised ? coloured(text) : text))
+    .join('\n')
+}
+
+/** What is printed before the lines of each provider, by its name. Without members, lines have the provider ''. */
+function labelsOf(members: readonly LogSource[], sink: Sink): Map<string, string> {
+  const names = members.map(({ name }) => name)
+  const width = Math.max(0, ...names.map((name) => plain(name).length))
+  const labelOf = (name: string): string =>
+    `${providerColor(sink, names.indexOf(name))(`[${plain(name)}]`.padEnd(width + 2))} `
+  return new Map(['', ...names].map((name) => [name, labelOf(name)]))
+}
+
+/**
+ * Prints the log of a job, and labels each attempt's lines with the providers of that attempt.
+ * @param cursor where in the log the first chunk begins. The printer advances it
+ */
 export function jobLogPrinter(
   sink: Sink,
   view: () => Pick<JobView, 'members' | 'logParts'> | undefined,
-  form: LogForm
+  form: LogForm,
+  cursor = new LogCursor()
 ): LogPrinter {
   let sources: readonly LogSource[] = []
-  const cursor = new LogCursor()
   const printer = logPrinter(sink, () => sources, form)
   return {
     write(bytes) {

@@ -399,6 +399,9 @@ const KeepWaiting = Flag.optional().describe('do not fail when the job has been 
 /** With `marks`, the log keeps the markers that delimit stderr. */
 export const LogsQuery = z.object({
   offset: QueryInteger.optional(),
+  tail: QueryInteger.optional().describe(
+    'skip all but this many complete lines; the response header `swarm-log-offset` gives their offset'
+  ),
   follow: Flag.optional(),
   marks: Flag.optional(),
   keepWaiting: KeepWaiting

@@ -10,6 +10,9 @@ export const WHOLE_LOG_BYTES = LOG_HEAD_BYTES + LOG_TAIL_BYTES
 /** How much is dropped at a time. */
 export const LOG_STEP_BYTES = 8 * 2 ** 20
 
+/** The API's response to a request for a log's last lines gives their offset in this header. */
+export const LOG_OFFSET_HEADER = 'swarm-log-offset'
+
 export const GAP_PATTERN = /\[swarm: (\d{1,15}) bytes of this log are missing after byte (\d{1,15})\]/
 export const MISSING_END_LINE = '[swarm: the end of this log could not be downloaded]'
 export const MAX_GAP_LINE_BYTES = 100

@@ -1,7 +1,7 @@
 /** A growing log file that can be read from any offset. Readers are notified when it is complete. */
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { gapLine } from '../../core/text/log-gap.ts'
-import { type LogPiece, openSparseLog } from './sparse-log.ts'
+import { BACKLOG_CHUNK_BYTES, CHUNK_BYTES, type LogPiece, openSparseLog } from './sparse-log.ts'
 
 /**
  * After each chunk, new output is batched for this long. A line in a quiet log is sent immediately. In a busy log,
@@ -64,11 +64,13 @@ export class LiveLog {
     this.#wakers.add(waker)
     signal.addEventListener('abort', waker, { once: true })
     let position = offset
+    let maxBytes = CHUNK_BYTES
     try {
       while (!signal.aborted) {
         const wasComplete = this.#complete
         woken = Promise.withResolvers<void>()
-        const piece = await reader.readAt(position)
+        const piece = await reader.readAt(position, maxBytes)
+        maxBytes = piece.hasMore ? BACKLOG_CHUNK_BYTES : CHUNK_BYTES
         const end = piece.offset + piece.bytes.length
         if (end > position) {
           position = end

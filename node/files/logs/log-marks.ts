@@ -4,7 +4,7 @@
  */
 import { createReadStream } from 'node:fs'
 import { GAP_PATTERN, gapBytes } from '../../core/text/log-gap.ts'
-import type { LogPiece } from './sparse-log.ts'
+import { BACKLOG_CHUNK_BYTES, type LogPiece } from './sparse-log.ts'
 
 /** Each marker names the stream of the bytes after it. Terminals show neither, and both have the same length. */
 const STDERR_MARK = Buffer.from('\x1b_swarm:2\x1b\\')
@@ -66,16 +66,18 @@ export class StreamSplitter {
 }
 
 /**
- * Yields a log from its start, with its markers removed from the bytes and the offsets.
+ * Yields a log, with its markers removed from the bytes and the offsets.
  * @param isComplete called at the end: a log that is still growing may end in the middle of a marker
+ * @param startOffset the offset without markers at which the pieces begin
  */
 export async function* unmarked(
   log: AsyncIterable<LogPiece>,
-  isComplete: () => boolean = () => true
+  isComplete: () => boolean = () => true,
+  startOffset = 0
 ): AsyncGenerator<Pick<LogPiece, 'offset' | 'bytes'>> {
   const parts: Buffer[] = []
   const splitter = new StreamSplitter((bytes) => void parts.push(bytes))
-  let offset = 0
+  let offset = startOffset
   for await (const piece of log) {
     if (piece.unmarkedOffset !== undefined) splitter.reset()
     offset = piece.unmarkedOffset ?? offset
@@ -88,10 +90,13 @@ export async function* unmarked(
   yield { offset, bytes: Buffer.concat(parts) }
 }
 
-export async function unmarkedSize(file: string): Promise<number> {
+/** The size of a file, or of its first `length` bytes, without markers. */
+export async function unmarkedSize(file: string, length = Infinity): Promise<number> {
+  if (length === 0) return 0
   let size = 0
   const splitter = new StreamSplitter((bytes) => (size += bytes.length))
-  for await (const chunk of createReadStream(file)) splitter.write(chunk as Buffer)
+  for await (const chunk of createReadStream(file, { end: length - 1, highWaterMark: BACKLOG_CHUNK_BYTES }))
+    splitter.write(chunk as Buffer)
   splitter.end()
   return size
 }

@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises'
 import { LOG_HEAD_BYTES, LOG_STEP_BYTES, LOG_TAIL_BYTES, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
 import { LiveLog, withGapLines } from './live-log.ts'
 import { STDOUT_MARK, unmarked, unmarkedSize } from './log-marks.ts'
-import { CHUNK_BYTES, type LogPiece, type LogReader, readChunk } from './sparse-log.ts'
+import { type LogPiece, type LogReader, readChunk } from './sparse-log.ts'
 
 /** Each gap starts a segment, and a provider can send any number of gaps. */
 const MAX_SEGMENTS = 16
@@ -38,7 +38,7 @@ export async function segmentsOf(file: string): Promise<[Segment, ...Segment[]]>
 
 export async function openSegments(file: string): Promise<LogReader> {
   await stat(file)
-  const readAt = async (offset: number): Promise<LogPiece> => {
+  const readAt = async (offset: number, maxBytes: number): Promise<LogPiece> => {
     const segments = await segmentsOf(file)
     const segment = segments.findLast((each) => each.offset <= offset) ?? segments[0]
     const next = segments.find((each) => each.offset > offset)
@@ -48,9 +48,9 @@ export async function openSegments(file: string): Promise<LogReader> {
     })
     // The segment was deleted just now.
     if (handle === undefined) return { offset, bytes: Buffer.alloc(0), hasMore: true }
-    const bytes = await readChunk(handle, offset - segment.offset)
+    const bytes = await readChunk(handle, offset - segment.offset, maxBytes)
     if (bytes.length === 0 && next !== undefined) return { ...next, bytes, hasMore: true }
-    return { offset, bytes, hasMore: bytes.length === CHUNK_BYTES || next !== undefined }
+    return { offset, bytes, hasMore: bytes.length === maxBytes || next !== undefined }
   }
   return { readAt, [Symbol.asyncDispose]: async () => {} }
 }

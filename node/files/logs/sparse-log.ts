@@ -16,6 +16,8 @@ import {
 } from '../../core/text/log-gap.ts'
 
 export const CHUNK_BYTES = 64 * 1024
+/** The chunk size for a reader that is behind, since each chunk costs several system calls on each node. */
+export const BACKLOG_CHUNK_BYTES = 512 * 1024
 
 export interface LogPiece {
   /** Greater than the requested offset if the bytes in between are gone. */
@@ -27,13 +29,17 @@ export interface LogPiece {
 }
 
 export interface LogReader extends AsyncDisposable {
-  readAt: (offset: number) => Promise<LogPiece>
+  readAt: (offset: number, maxBytes: number) => Promise<LogPiece>
 }
 
-export async function readChunk(handle: FileHandle, position: number, maxBytes = CHUNK_BYTES): Promise<Buffer> {
-  const length = Math.min(CHUNK_BYTES, maxBytes)
+export async function readChunk(handle: FileHandle, position: number, length: number): Promise<Buffer> {
   const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(length), 0, length, position)
   return buffer.subarray(0, bytesRead)
+}
+
+/** A read ends with the log's head, because a hole or a gap line may follow. */
+function lengthAt(offset: number, maxBytes: number): number {
+  return offset < LOG_HEAD_BYTES ? Math.min(maxBytes, LOG_HEAD_BYTES - offset) : maxBytes
 }
 
 export function holeEnd(size: number): number {
@@ -42,13 +48,13 @@ export function holeEnd(size: number): number {
 
 export async function openSparseLog(file: string): Promise<LogReader> {
   const handle = await open(file, 'r')
-  const readAt = async (offset: number): Promise<LogPiece> => {
-    const bytes = await readChunk(handle, offset, offset < LOG_HEAD_BYTES ? LOG_HEAD_BYTES - offset : CHUNK_BYTES)
+  const readAt = async (offset: number, maxBytes: number): Promise<LogPiece> => {
+    const bytes = await readChunk(handle, offset, lengthAt(offset, maxBytes))
     // Checked after the read, since the hole may have grown during it.
     const end = offset < LOG_HEAD_BYTES ? 0 : holeEnd(fstatSync(handle.fd).size)
     if (offset < end) return { offset: end, bytes: Buffer.alloc(0), hasMore: true }
     const endsHead = bytes.length > 0 && offset + bytes.length === LOG_HEAD_BYTES
-    return { offset, bytes, hasMore: bytes.length === CHUNK_BYTES || endsHead }
+    return { offset, bytes, hasMore: bytes.length === maxBytes || endsHead }
   }
   return { readAt, [Symbol.asyncDispose]: async () => await handle.close() }
 }
@@ -70,13 +76,13 @@ export async function finalLog(file: string): Promise<string> {
 export async function openFinalLog(file: string): Promise<LogReader> {
   const lineBytes = (await stat(file)).size - WHOLE_LOG_BYTES
   const handle = await open(file, 'r')
-  const readAt = async (from: number): Promise<LogPiece> => {
+  const readAt = async (from: number, maxBytes: number): Promise<LogPiece> => {
     const isHead = from < LOG_HEAD_BYTES
     const hasGap = !isHead && lineBytes > 0 && lineBytes <= MAX_GAP_LINE_BYTES
     const gap = hasGap ? gapBytes(await readChunk(handle, LOG_HEAD_BYTES, lineBytes), LOG_HEAD_BYTES) : undefined
     const offset = gap === undefined ? from : Math.max(from, LOG_HEAD_BYTES + gap)
     const position = gap === undefined ? from : offset - gap + lineBytes
-    const bytes = await readChunk(handle, position, isHead ? LOG_HEAD_BYTES - from : CHUNK_BYTES)
+    const bytes = await readChunk(handle, position, lengthAt(from, maxBytes))
     return { offset, bytes, hasMore: bytes.length > 0 }
   }
   return { readAt, [Symbol.asyncDispose]: async () => await handle.close() }

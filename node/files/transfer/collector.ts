@@ -23,7 +23,7 @@ import { findUnshared } from './unshared/compare.ts'
 import { gapBytes, MISSING_END_LINE, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
 import { LiveLog } from '../logs/live-log.ts'
 import { copyLogFile, LogWriter, segmentsOf, storedLog } from '../logs/log-segments.ts'
-import { openFinalLog } from '../logs/sparse-log.ts'
+import { BACKLOG_CHUNK_BYTES, openFinalLog } from '../logs/sparse-log.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -327,12 +327,16 @@ async function completeLog(
   downloadInto: (tempFile: string) => Promise<void>
 ): Promise<void> {
   const tempFile = `${file}.tail`
+  const highWaterMark = BACKLOG_CHUNK_BYTES
   try {
-    await pipeline(createReadStream(file, { start: startOffset }), createWriteStream(tempFile))
+    await pipeline(createReadStream(file, { start: startOffset, highWaterMark }), createWriteStream(tempFile))
     await downloadInto(tempFile)
     const { size } = await stat(tempFile)
     if ((await stat(file)).size > startOffset + size) await truncate(file, startOffset + size)
-    await pipeline(createReadStream(tempFile), createWriteStream(file, { flags: 'r+', start: startOffset }))
+    await pipeline(
+      createReadStream(tempFile, { highWaterMark }),
+      createWriteStream(file, { flags: 'r+', start: startOffset })
+    )
   } finally {
     await rm(tempFile, { force: true })
   }

@@ -6,7 +6,7 @@ import { queuedText } from '../../format/job-rows.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { jobLogPrinter, type LogForm } from '../../job-text/labels.ts'
 import { Tail } from '../../job-text/tail.ts'
-import { LogCursor } from '../../../core/text/log-gap.ts'
+import { LOG_OFFSET_HEADER, LogCursor } from '../../../core/text/log-gap.ts'
 import { ifGiven, readInteger } from '../../submit/job/values.ts'
 import { connectToOneJob } from './named-job.ts'
 import { hasTerminal, whileReachable } from '../../connection/unreachable.ts'
@@ -49,16 +49,18 @@ export async function printLog(
   const param = { job }
   let view = await responseJson(client.jobs[':job'].$get({ param }))
   const tail = lines === undefined ? undefined : new Tail(out, lines)
-  const printer = jobLogPrinter(tail?.sink ?? out, () => view, form)
   const cursor = new LogCursor()
+  const printer = jobLogPrinter(tail?.sink ?? out, () => view, form, cursor)
   const print = async (follows: boolean): Promise<void> => {
-    const query = { follow: follows ? 'true' : 'false', offset: String(cursor.offset), keepWaiting: 'true' } as const
+    const start = lines === undefined || follows ? { offset: String(cursor.offset) } : { tail: String(lines) }
+    const query = { ...start, follow: follows ? 'true' : 'false', keepWaiting: 'true' } as const
     await whileReachable(client, follows && !hasTerminal() ? [job] : [], async (signal) => {
-      for await (const chunk of responseBytes(client.jobs[':job'].logs.$get({ param, query }, { init: { signal } }))) {
+      const response = client.jobs[':job'].logs.$get({ param, query }, { init: { signal } })
+      cursor.offset = Number((await response).headers.get(LOG_OFFSET_HEADER) ?? cursor.offset)
+      for await (const chunk of responseBytes(response)) {
         // Refresh the job, since a new attempt may have begun.
         if (view.phase !== 'ended') view = await responseJson(client.jobs[':job'].$get({ param }))
         printer.write(chunk)
-        cursor.advance(chunk)
       }
     })
   }

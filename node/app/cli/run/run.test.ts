@@ -75,6 +75,21 @@ test('lines are put together from pieces, even if a character was cut in two', (
   t.deepEqual(lines, ['[bob]   é one', '[bob]   two'])
 })
 
+test('a chunk is printed with one call, and as its lines would be one by one', (t) => {
+  const chunks = ['one\n\n$& two\n', `a\n(W pid=1, ip=100.64.0.1) b\n1%\r2%\nc${ESC}]0;title\u0007\n`]
+  const expected = [
+    ['[bob]   one', '[bob]   ', '[bob]   $& two'],
+    ['[bob]   a', '[alice] (W pid=1) b', '[bob]   2%', '[bob]   c']
+  ]
+  const { lines, sink } = sinkOf(true)
+  const printer = logPrinter(sink, () => MEMBERS.slice(0, 2))
+  for (const chunk of chunks) printer.write(Buffer.from(chunk))
+  t.deepEqual(
+    lines.map((call) => call.split('\n')),
+    expected
+  )
+})
+
 test('the lines of each attempt have the providers of that attempt, however the log is cut', (t) => {
   const first = 'é\n(rank 1, ip=100.64.0.2) 50%'
   const second = 'again\n'

@@ -7,6 +7,7 @@ import type { HttpBindings } from '@hono/node-server'
 import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
 import type { LogEvent } from '../../../core/events/events.ts'
+import { LOG_OFFSET_HEADER } from '../../../core/text/log-gap.ts'
 import { JobPhase, type LogChunk } from '../../../jobs/job.ts'
 import { withPackageChanges } from '../../../jobs/package-changes.ts'
 import { requestEnv } from '../../../core/caller-env.ts'
@@ -87,15 +88,16 @@ export function jobRoutes(context: ApiContext) {
     .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
       const { job, phase } = await node.findJob(c.req.valid('param').job)
       const disconnected = new AbortController()
-      const { keepWaiting, ...query } = c.req.valid('query')
+      const { keepWaiting, tail, ...query } = c.req.valid('query')
       const isLimited = query.follow === true && keepWaiting !== true
       const unreachableTimeout = isLimited ? waitLimit.errorOf(job) : undefined
       if (unreachableTimeout !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false }))))
         throw unreachableTimeout
-      const chunks = node.logs(job, { ...query, signal: disconnected.signal })[Symbol.asyncIterator]()
+      const chunks = node.logs(job, { ...query, tail, signal: disconnected.signal })[Symbol.asyncIterator]()
       // The log of an ended job may have been deleted. Read the first chunk now, while an error status can still be
       // sent.
-      const first = phase === JobPhase.ended ? await chunks.next() : undefined
+      const first = phase === JobPhase.ended || tail !== undefined ? await chunks.next() : undefined
+      if (tail !== undefined && first?.done === false) c.header(LOG_OFFSET_HEADER, String(first.value.offset))
       c.header('content-type', 'application/octet-stream')
       // Ending the stream cleanly would look like a complete log. After a broken connection, clients retry and get the
       // error.

@@ -38,6 +38,35 @@ test('readers of a log with marks neither see nor count them, unless they ask fo
   await t.throwsAsync(read(true, {}), { message: /was deleted to make room for newer logs\. Raise/ })
 })
 
+test('the last lines of a log are read from their offset, also across chunks, marks and segments', async (t) => {
+  const file = join(await writeSet(await scratch(t), { log: '' }), 'log')
+  const writer = await LogWriter.open(file)
+  const lines = ['one\n', `${'x'.repeat(200_000)}\n`, '\n', 'Zürich\n', 'five\n', 'six\n']
+  for (const [at, line] of lines.entries()) {
+    await writer.append(at % 2 === 0 ? Buffer.from(line) : markAsStderr(Buffer.from(line)))
+    if (at === 3) await writer.skip(0)
+  }
+  await writer.append(Buffer.from('50%'))
+  const found = { view: { job: 'j-1', phase: 'running' }, record: { hasLogMarks: true } } as unknown as FoundJob
+  const files = { log: () => new LiveLog(file), logFile: () => file }
+  for (let tail = 0; tail <= lines.length + 1; tail++) {
+    const skipped = Math.max(0, lines.length - tail)
+    const chunks = await Array.fromAsync(readLog(found, files, { tail }))
+    t.is(chunks[0]?.offset, Buffer.byteLength(lines.slice(0, skipped).join('')))
+    t.true(String(Buffer.concat(chunks.map(({ bytes }) => bytes))) === `${lines.slice(skipped).join('')}50%`, `${tail}`)
+  }
+  const noLog = { log: () => new LiveLog(`${file}-none`), logFile: () => `${file}-none` }
+  t.deepEqual(await Array.fromAsync(readLog(found, noLog, { tail: 1 })), [{ offset: 0, bytes: Buffer.alloc(0) }])
+})
+
+test('a reader that is behind gets large chunks', async (t) => {
+  const file = join(await writeSet(await scratch(t), { log: 'x'.repeat(2 ** 21) }), 'log')
+  const found = { view: { job: 'j-1', phase: 'running' } } as unknown as FoundJob
+  const chunks = await Array.fromAsync(readLog(found, { log: () => new LiveLog(file), logFile: () => file }, {}))
+  t.is(Buffer.concat(chunks.map(({ bytes }) => bytes)).length, 2 ** 21)
+  t.is(chunks.length, 5)
+})
+
 test('what may be the start of a mark is held back only while the log can grow', async (t) => {
   const file = join(await writeSet(await scratch(t), { log: 'one\x1b' }), 'log')
   const files = { log: () => new LiveLog(file), logFile: () => file }

@@ -10,6 +10,7 @@ import type { FoundJob } from './event-history.ts'
 import { gapBytes } from '../../../core/text/log-gap.ts'
 import { type LiveLog, withGapLines } from '../../../files/logs/live-log.ts'
 import { storedLog } from '../../../files/logs/log-segments.ts'
+import { LOG_START, tailStart } from '../../../files/logs/tail-start.ts'
 
 export type LogOptions = NonNullable<Parameters<SwarmNode['logs']>[1]>
 
@@ -18,13 +19,18 @@ export async function* readLog(
   files: Pick<JobFiles, 'log' | 'logFile'>,
   options: LogOptions
 ): AsyncGenerator<LogChunk> {
-  const { follow = false, signal } = options
+  const { follow = false, tail, signal } = options
   let { offset = 0 } = options
   const log = logOf(found, files, follow)
   const isComplete = (): boolean => signal?.aborted !== true && (follow || found.view.phase === 'ended')
   // Offsets exclude the markers that separate stdout from stderr, so seeking has to scan from the start.
   const hidesMarks = found.record?.hasLogMarks === true && options.marks !== true
-  const pieces = hidesMarks ? unmarked(log.pieces(0, signal), isComplete) : log.pieces(offset, signal)
+  const start = tail === undefined ? LOG_START : await tailStart(log.file, tail, hidesMarks)
+  offset = Math.max(offset, start.shownOffset)
+  if (tail !== undefined) yield { offset, bytes: Buffer.alloc(0) }
+  const pieces = hidesMarks
+    ? unmarked(log.pieces(start.offset, signal), isComplete, start.shownOffset)
+    : log.pieces(offset, signal)
   for await (const bytes of withGapLines(pieces, offset)) {
     yield { offset, bytes }
     offset += gapBytes(bytes, offset) ?? bytes.length

@@ -45,7 +45,9 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
     return text.slice(0, noteStart)
   }
   const print = (length: number): void => {
-    const parts = buffered.slice(0, length).match(/[^\n]*\n|[^\n]+/g) ?? []
+    const text = buffered.slice(0, length)
+    // Most chunks have nothing to strip, and need not be split into lines.
+    const parts = hasRanks || text.includes(NOTE) ? (text.match(/[^\n]*\n|[^\n]+/g) ?? []) : [text].filter(Boolean)
     buffered = buffered.slice(length)
     const programText = parts.map(stripNote).join('')
     if (programText !== '') out.write(Buffer.from(programText, 'latin1'))
