@@ -33,3 +33,15 @@ export async function settleWithin(ms: number, work: Promise<unknown>): Promise<
     work.catch(() => undefined)
   )
 }
+
+/**
+ * A signal that aborts with `signal`, or after `ms`. For long deadlines of frequent work: the timer of
+ * `AbortSignal.timeout` stays until it fires, while this one ends with its scope.
+ */
+export function deadline(ms: number, signal: AbortSignal): { signal: AbortSignal } & Disposable {
+  const timeout = new AbortController()
+  const onTimeout = (): void =>
+    timeout.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'))
+  const timer = setTimeout(onTimeout, ms).unref()
+  return { signal: AbortSignal.any([signal, timeout.signal]), [Symbol.dispose]: () => clearTimeout(timer) }
+}

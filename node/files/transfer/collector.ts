@@ -21,6 +21,7 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { findUnshared } from './unshared/compare.ts'
 import { gapBytes, MISSING_END_LINE, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
+import { deadline } from '../../core/waiting.ts'
 import { LiveLog } from '../logs/live-log.ts'
 import { copyLogFile, LogWriter, segmentsOf, storedLog } from '../logs/log-segments.ts'
 import { BACKLOG_CHUNK_BYTES, openFinalLog } from '../logs/sparse-log.ts'
@@ -158,13 +159,14 @@ export class Collector {
     this.#fetching.add(job)
     const bytes = effect.outputs.reduce((sum, { blob }) => sum + blob.sizeBytes, 0)
     const timeoutMs = Math.min(FETCH_TIMEOUT_MS + Math.ceil(bytes / SLOWEST_FETCH_BYTES_PER_MS), 2 ** 31 - 1)
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(timeoutMs)])
-    void this.#fetch(effect, signal)
+    const limit = deadline(timeoutMs, this.#stopping.signal)
+    void this.#fetch(effect, limit.signal)
       .catch((error: unknown) => {
         this.#reportFailure(effect, error)
         return { missing: effect.outputs, isFinal: false }
       })
       .then((result) => {
+        limit[Symbol.dispose]()
         this.#fetching.delete(job)
         if (!this.#stopping.signal.aborted) this.#options.report({ type: 'resultFetched', job, attempt, ...result })
       })

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { deadline, pause } from '../../core/waiting.ts'
 import type { Effect } from '../../../protocol/effects.ts'
 import { systemClock } from '../../core/clock.ts'
 import type { BlobStore } from './blobs.ts'
@@ -27,4 +28,16 @@ test('a result that is larger than this node takes is not asked for, and the set
   )
   t.like(row, { missing: true, reason: 'it has 1048576 MiB, but --max-result allows 1024 MiB here' })
   t.false(isRetryable)
+})
+
+test('the deadline of a download aborts when its time is up, unless its scope has ended before', async (t) => {
+  const caller = new AbortController()
+  const ended = deadline(1, caller.signal)
+  ended[Symbol.dispose]()
+  using due = deadline(2, caller.signal)
+  using distant = deadline(3_600_000, caller.signal)
+  await t.throwsAsync(pause(3_600_000, due.signal), { any: true, name: 'TimeoutError' })
+  t.false(ended.signal.aborted)
+  caller.abort('left')
+  t.is(distant.signal.reason, 'left')
 })

@@ -7,6 +7,7 @@ import { ArchiveError, ArchiveErrorCode } from '../archive/errors.ts'
 import { formatMib } from '../archive/limits.ts'
 import type { Clock } from '../../core/clock.ts'
 import { diskSpace } from '../../core/disk/disk-space.ts'
+import { deadline } from '../../core/waiting.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'
@@ -186,8 +187,8 @@ export class OutputFetcher {
     if (keep === undefined || !hasSucceeded(job) || reconciler?.hasLostWorkers(job) === true) return {}
     const request = { job, attempt, sha256: blob.sha256, keepMs: keep.ms }
     try {
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(KEEP_TIMEOUT_MS)])
-      const { writtenOutside, ...kept } = await client.keepResult(peer, request, deadline)
+      using limit = deadline(KEEP_TIMEOUT_MS, signal)
+      const { writtenOutside, ...kept } = await client.keepResult(peer, request, limit.signal)
       return { kept, ...(writtenOutside && { writtenOutside }) }
     } catch (error) {
       // The result is empty, or its provider is out of space or offline. Other members may have the archive.
