@@ -135,14 +135,14 @@ export function paidMicro(state: AccountingState, peer: PeerId, currency: Curren
  * jobs.
  */
 export function openLeases({ jobs }: AccountingState): PaidLease[] {
-  return Object.values(jobs).flatMap((job) =>
-    Object.values(job.gangs).flatMap((gang) =>
-      gang.members
-        .filter(isPaid)
-        .filter(({ peer }) => job.ends[endKey(gang.attempt, peer)]?.pending !== false)
-        .map((member) => ({ job, gang, member }))
-    )
-  )
+  // Loops allocate less than `flatMap`. Each status request gets here, perhaps with thousands of ended jobs.
+  const leases: PaidLease[] = []
+  for (const job of Object.values(jobs))
+    for (const gang of Object.values(job.gangs))
+      for (const member of gang.members)
+        if (isPaid(member) && job.ends[endKey(gang.attempt, member.peer)]?.pending !== false)
+          leases.push({ job, gang, member })
+  return leases
 }
 
 export function leasesOn(state: AccountingState, channel: Channel): PaidLease[] {
