@@ -50,7 +50,7 @@ export class GroupWatch {
   readonly #options: GroupWatchOptions
   readonly #samples = new Queue()
   readonly #reached = new Set<PeerId>()
-  #launchWatch: Promise<void> | undefined
+  #wasLaunched = false
   #isWatching = false
   #hasGroup = false
   #isConfined = false
@@ -91,7 +91,8 @@ export class GroupWatch {
   /** Another member's `mpirun` has connected. Its ranks run outside this member's program, if that has one at all. */
   launchedBy(launcher: PeerId, ended: AbortSignal): void {
     this.#reach(launcher)
-    this.#launchWatch ??= this.#watch(ended).catch(() => {})
+    if (!this.#wasLaunched) void this.#watch(ended).catch(() => {})
+    this.#wasLaunched = true
   }
 
   /** The process waits for the answer, so even the shortest group is sampled while it has its connections. */
