@@ -23,9 +23,9 @@ from _swarm_saving.history import History
 from _swarm_saving.member import Member
 from _swarm_saving.moment import Moments, Phase, Verdict
 from _swarm_saving.pause import Pauses
-from _swarm_saving.places import Mark, Places, Scan, shown
+from _swarm_saving.places import Places, Scan, shown
 from _swarm_saving.shards import Shards
-from _swarm_saving.snapshot import Changed, Snapshot
+from _swarm_saving.snapshot import Changed, Growing, Snapshot
 from _swarm_saving.writers import find_writers
 from swarm import storage
 
@@ -39,7 +39,6 @@ _WARN_AFTER_S = 90
 _MISSES_BEFORE_PAUSE = 2
 # Two writes within one tick of the kernel's clock give a file the same time.
 _TICK_S = 0.01
-_MAX_READINGS = 100
 # How long a member waits for the scans and for the uploads of the others.
 _SCAN_WAIT_S, _UPLOAD_WAIT_S = 120, 6 * 3600
 GONE, LATE = "a member of the job has left", "a member of the job takes no part"
@@ -190,9 +189,10 @@ class Saver:
         if twins := scan.twins:
             of_first = {twins[path]: writer for path, writer in writers.items() if path in twins}
             writers.update({path: of_first[first] for path, first in twins.items() if first in of_first})
-        growing = self._at_one_instant({path for path in writers.keys() & changed.keys() if writers[path].only_grows})
-        scan.marks.update(growing)
-        changed.update(growing)
+        appended = {path for path in writers.keys() & changed.keys() if writers[path].only_grows}
+        growing = Growing(self._places, set() if self._member.peer else appended)
+        scan.marks.update(growing.marks)
+        changed.update(growing.marks)
         # A file that was finished since the scan must not look as if it was closed first and rewritten later.
         closed = self._places.marks_of(changed.keys() - writers.keys())
         self._history.note(now, scan._replace(marks={**scan.marks, **closed}), writers)
@@ -237,24 +237,13 @@ class Saver:
         with contextlib.suppress(Changed):
             snapshot.hold(marks, [path for path, mark in marks.items() if uploads.marks.get(path) != mark], writers)
             again = self._scan()
-            for path in growing.keys() & again.marks.keys():
-                if again.marks[path].size > growing[path].size:
-                    again.marks[path] = growing[path]
+            again.marks.update(growing.only_grown(again.marks))
             # It does not matter how an unfinished file goes on.
             is_same = {path: mark for path, mark in again.marks.items() if path not in verdict.left_out} == marks
             is_same &= again.empty_folders == scan.empty_folders
             if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
                 return Capture(scan, verdict, "")
         return Capture(scan, verdict, _CHANGING)
-
-    def _at_one_instant(self, growing: set[str]) -> dict[str, Mark]:
-        """Two equal readings enclose an instant at which the files had these lengths. Returns none otherwise."""
-        marks = self._places.marks_of(set() if self._member.peer else growing)
-        for _ in range(_MAX_READINGS):
-            earlier, marks = marks, self._places.marks_of(set(marks))
-            if marks == earlier:
-                return marks
-        return {}
 
     def _scan(self) -> Scan:
         try:

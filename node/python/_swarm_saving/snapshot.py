@@ -30,6 +30,7 @@ _MAX_MAPPED_BYTES = 256 << 20
 _MAX_HELD_FILES = 1000
 _MAX_DISK_SHARE = 0.25
 _SAMPLES, _SAMPLE_BYTES = 16, 1024
+_MAX_READINGS = 100
 
 # Takes a number of bytes and an offset.
 Read = Callable[[int, int], bytes]
@@ -132,6 +133,37 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
             self._copies.write(os.pread(self._descriptors[path], min(BLOCK_BYTES, size - at), at))
         self._copies.flush()
         self._offsets[path] = offset
+
+
+class Growing:
+    """Files that are being appended to, as they were at one instant. It has none if they never rest for that long."""
+
+    def __init__(self, places: Places, paths: set[str]) -> None:
+        self._places = places
+        self.marks: dict[str, Mark] = {}
+        for _ in range(_MAX_READINGS):
+            marks = places.marks_of(paths)
+            self._samples = {path: self._sample(path, mark.size) for path, mark in marks.items()}
+            # Two equal readings enclose the instant.
+            if places.marks_of(paths) == marks:
+                self.marks = marks
+                break
+
+    def only_grown(self, later: dict[str, Mark]) -> dict[str, Mark]:
+        """The earlier marks of the files that have grown since, and were not written anew."""
+        return {
+            path: mark
+            for path, mark in self.marks.items()
+            if 0 < mark.size < later.get(path, mark).size and self._sample(path, mark.size) == self._samples[path]
+        }
+
+    def _sample(self, path: str, size: int) -> bytes:
+        try:
+            with open(os.open(self._places.place_of(path), os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as file:
+                return _samples(file.fileno(), size)
+        except OSError:
+            # The snapshot reports a file that is gone or unreadable.
+            return b""
 
 
 def _samples(descriptor: int, size: int) -> bytes:

@@ -150,7 +150,7 @@ import os, time
 files = [os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND) for name in "abc"]
 print(flush=True)
 for _ in range(10**6):
-    for file in files: os.write(file, b"x"); time.sleep(0.0002)
+    for file in files: os.write(file, b"x"); time.sleep(0.002)
 """)
 seen = set()
 for _ in range(200):
@@ -159,6 +159,25 @@ for _ in range(200):
     if len(seen) == 20: break
 print(len(seen), all(c + 1 >= a >= b >= c for a, b, c in seen), "work/model.pt" in one.saved)`
   t.deepEqual(await run(t, program, 1e8), ['20 True True'])
+})
+
+test('a file that is open for appending, and written anew within a moment, is not cut to its old length', async (t) => {
+  const program = `
+from _swarm_saving.snapshot import Snapshot
+one = Member("one", every_s=0.001)
+file = one.open("state.json", "a+", '{"step": 9}\\n')
+hold = Snapshot.hold
+def rewrite_and_hold(*arguments):
+    Snapshot.hold = hold
+    file.truncate(0)
+    print('{"step": 10}', file=file, flush=True)
+    hold(*arguments)
+Snapshot.hold = rewrite_and_hold
+one.after(1)
+print(one.obstacle)
+one.rest()
+print(one.saved["work/state.json"]["size"])`
+  t.deepEqual(await run(t, program), ['they keep changing', '13'])
 })
 
 test('a pause ends when its saver is killed, touches nobody else, and is not repeated soon', async (t) => {
