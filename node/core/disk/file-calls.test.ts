@@ -30,3 +30,11 @@ for (const { disk, callMs, minYields, maxYields } of [
     t.deepEqual([...readFileSync(file)], [...Array(CALLS).keys()])
     await t.throwsAsync(call('open', file, 'wx'), { code: 'EEXIST' })
   })
+
+test('calls that start together on a slow disk do not all block', async (t) => {
+  let clockReadings = 0
+  const call = createAdaptiveFileCall(() => 50 * clockReadings++)
+  await Promise.all(Array.from({ length: CALLS }, async () => await call('stat', tmpdir(), { bigint: true })))
+  // Each call reads the clock twice for its pause, and twice more if it blocks.
+  t.true(clockReadings < 2.2 * CALLS, `${clockReadings} readings`)
+})

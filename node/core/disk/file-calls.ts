@@ -66,9 +66,10 @@ export function createAdaptiveFileCall(nowMs = (): number => performance.now()):
   const pause = pacer(nowMs)
   return async (name, ...args) => {
     creditMs = Math.min(MAX_CREDIT_MS, creditMs + CREDIT_PER_CALL_MS)
-    if (creditMs <= 0) return await pooledCall(name, ...args)
-    const pausing = pause()
+    const pausing = creditMs > 0 ? pause() : undefined
     if (pausing !== undefined) await pausing
+    // Other calls may have used up the credit during the pause.
+    if (creditMs <= 0) return await pooledCall(name, ...args)
     const startMs = nowMs()
     try {
       return Reflect.apply(fs[`${name}Sync`], fs, args) as never

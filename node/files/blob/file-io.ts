@@ -20,42 +20,45 @@ export function isSmall(bytes: number): boolean {
 /** Makes the calls that take next to no time on a local disk. */
 const shortCall = createAdaptiveFileCall()
 
-function callFor(bytes: number): FileCall {
-  return isSmall(bytes) ? shortCall : pooledCall
-}
-
 /** An open file like a `FileHandle`, at a fraction of its cost when there are thousands of small ones. */
 export class OpenFile implements AsyncDisposable {
   readonly #fd: number
+  readonly #call: FileCall
 
-  private constructor(fd: number) {
+  private constructor(fd: number, call: FileCall) {
     this.#fd = fd
+    this.#call = call
   }
 
-  /** @param mayBlock whether another process may hold up the opening, which must then not happen on this thread */
+  /** @param mayBlock whether another process or machine may hold up its calls, which must then stay off this thread */
   static async open(path: string, flags: number, { mayBlock = false } = {}): Promise<OpenFile> {
+    const call = mayBlock ? pooledCall : shortCall
     // A FIFO that has taken the file's place would wait for a writer.
-    return new OpenFile(await (mayBlock ? pooledCall : shortCall)('open', path, flags | constants.O_NONBLOCK, 0o644))
+    return new OpenFile(await call('open', path, flags | constants.O_NONBLOCK, 0o644), call)
   }
 
   async read(into: Uint8Array, offset: number, length: number, at: number): Promise<{ bytesRead: number }> {
-    return { bytesRead: await callFor(length)('read', this.#fd, into, offset, length, at) }
+    return { bytesRead: await this.#callFor(length)('read', this.#fd, into, offset, length, at) }
   }
 
   async write(bytes: Uint8Array, offset: number, length: number, at: number): Promise<{ bytesWritten: number }> {
-    return { bytesWritten: await callFor(length)('write', this.#fd, bytes, offset, length, at) }
+    return { bytesWritten: await this.#callFor(length)('write', this.#fd, bytes, offset, length, at) }
   }
 
   stat(): Promise<BigIntStats> {
-    return shortCall('fstat', this.#fd, { bigint: true })
+    return this.#call('fstat', this.#fd, { bigint: true })
   }
 
   setTime(seconds: number): Promise<void> {
-    return shortCall('futimes', this.#fd, seconds, seconds)
+    return this.#call('futimes', this.#fd, seconds, seconds)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return shortCall('close', this.#fd)
+    return this.#call('close', this.#fd)
+  }
+
+  #callFor(bytes: number): FileCall {
+    return isSmall(bytes) ? this.#call : pooledCall
   }
 }
 

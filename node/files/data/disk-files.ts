@@ -1,7 +1,6 @@
 /** Lists files with their real paths and inodes, to detect when two paths are links to the same file. */
-import { readdir, realpath } from 'node:fs/promises'
+import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { bytesOf, nameOf } from '../archive/byte-names.ts'
 import { type FileStamp, stampOf } from './scan.ts'
 
@@ -34,12 +33,11 @@ export function skipUnreachable(error: NodeJS.ErrnoException): undefined {
  */
 export async function filesAt(paths: readonly string[]): Promise<DiskFile[]> {
   const files: DiskFile[] = []
-  const fsCall = createAdaptiveFileCall()
   const visitedFolders = new Set<string>()
   const queue: Array<{ file: string; real?: string }> = paths.map((file) => ({ file }))
   while (queue.length > 0) {
     const visits = queue.splice(-BATCH_SIZE).map(async ({ file, real: knownRealPath }) => {
-      const info = await fsCall('stat', bytesOf(file), { bigint: true }).catch(skipUnreachable)
+      const info = await stat(bytesOf(file), { bigint: true }).catch(skipUnreachable)
       if (info === undefined) return
       const real = knownRealPath ?? (await realPathOf(file))
       if (info.isFile()) files.push({ file, real, id: `${info.dev}:${info.ino}`, stamp: stampOf(info) })

@@ -19,7 +19,7 @@ interface HashedFile extends FileStamp {
   secrets?: Secrets | undefined
 }
 
-export type StampedFile = Pick<FoundFile, 'file' | 'stamp'>
+export type StampedFile = Pick<FoundFile, 'file' | 'stamp' | 'isLocal'>
 
 export class FileRecords {
   readonly #section: Section
@@ -94,8 +94,8 @@ function currentRecord(
 }
 
 /** Hashes a file, and searches it for secrets. */
-async function readRecord({ file, stamp }: StampedFile, chunkBytes: number): Promise<HashedFile> {
+async function readRecord(found: StampedFile, chunkBytes: number): Promise<HashedFile> {
   const search = new SecretSearch()
-  const digests = Buffer.from(await hashFile(file, stamp, chunkBytes, (chunk) => search.add(chunk))).toString('base64')
-  return { ...stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
+  const digests = Buffer.from(await hashFile(found, chunkBytes, (chunk) => search.add(chunk))).toString('base64')
+  return { ...found.stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
 }

@@ -10,10 +10,10 @@ import { OpenFile, readExactly, sha256 } from '../blob/file-io.ts'
 import type { Chunk, Manifest } from '../blob/manifest.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
-import { type FileStamp, sameStamp, stampOf } from './scan.ts'
+import { type FileStamp, type FoundFile, sameStamp, stampOf } from './scan.ts'
 
 /** The location of a dataset file on disk. */
-export interface PlacedFile {
+export interface PlacedFile extends Pick<FoundFile, 'isLocal'> {
   file: string
   /**
    * The start offset, if it is part of a larger file.
@@ -92,12 +92,11 @@ export class InPlaceSet implements ServedBlob {
  * @throws DataError changed, unreadable
  */
 export async function hashFile(
-  file: string,
-  stamp: FileStamp,
+  { file, stamp, isLocal }: Pick<FoundFile, 'file' | 'stamp' | 'isLocal'>,
   chunkBytes: number,
   onChunk?: (bytes: Uint8Array) => void
 ): Promise<Uint8Array> {
-  await using handle = await openFile(file)
+  await using handle = await openFile(file, isLocal)
   const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes, 0, onChunk)
   if (digests === undefined || !sameStamp(stampOf(await handle.stat()), stamp)) throw changedError(file)
   return digests
@@ -107,9 +106,9 @@ export async function hashFile(
  * Reads one chunk of a file, and checks that it has not changed.
  * @throws BlobError changed; DataError unreadable
  */
-async function readChunk({ file, start = 0, hashedAs }: PlacedFile, chunk: Chunk): Promise<Uint8Array> {
+async function readChunk({ file, start = 0, hashedAs, isLocal }: PlacedFile, chunk: Chunk): Promise<Uint8Array> {
   try {
-    await using handle = await openFile(file)
+    await using handle = await openFile(file, isLocal)
     const bytes = await readExactly(handle, start + chunk.at, chunk.length)
     if (bytes === undefined) throw changedError(file)
     const isUntouched = hashedAs !== undefined && sameStamp(stampOf(await handle.stat()), hashedAs)
@@ -121,9 +120,9 @@ async function readChunk({ file, start = 0, hashedAs }: PlacedFile, chunk: Chunk
   }
 }
 
-async function openFile(file: string): Promise<OpenFile> {
+async function openFile(file: string, isLocal = false): Promise<OpenFile> {
   try {
-    return await OpenFile.open(file, constants.O_RDONLY)
+    return await OpenFile.open(file, constants.O_RDONLY, { mayBlock: !isLocal })
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changedError(file, 'it no longer exists')
     throw new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })

@@ -1,6 +1,7 @@
-import { writeFileSync } from 'node:fs'
+import fs, { writeFileSync } from 'node:fs'
 import { mkdir, rm, stat, symlink, truncate, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import test from 'ava'
 import { contentDigestOf, decodeBlobManifest } from '../blob/manifest.ts'
 import { openStore } from '../../core/store/store.ts'
@@ -229,4 +230,18 @@ test('a large file that was just hashed is checked by its stamp, and by its cont
   await utimes(file, 1, 1)
   t.is((await set.read(0))?.length, MIB)
   await t.throwsAsync(set.read(1), { code: 'changed' })
+})
+
+test.serial('a file that may be on a network mount is never touched on the main thread', async (t) => {
+  const dir = await scratch(t)
+  const root = await writeSet(join(dir, 'set'), { near: 'here' })
+  await writeFile(join(dir, 'elsewhere'), 'there')
+  await symlink(join(dir, 'elsewhere'), join(root, 'far'))
+  const calls = [mock.method(fs, 'openSync'), mock.method(fs, 'statSync')]
+  t.teardown(() => mock.restoreAll())
+  const set = await (await library(t)).hash(root)
+  t.is(Buffer.from((await set.read(0)) ?? []).toString(), 'there')
+  const paths = calls.flatMap((each) => each.mock.calls.map((call) => call.arguments[0]))
+  t.false(paths.includes(join(root, 'far')))
+  t.true(paths.includes(join(root, 'near')))
 })

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
+import { pooledCall } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Finding } from '../archive/secret-search.ts'
 import { chunksFrom } from '../blob/chunker.ts'
@@ -168,7 +168,7 @@ export class DataLibrary {
       return this.#inPlace(
         root,
         manifest,
-        tree.files.map(({ file }) => ({ file }))
+        tree.files.map(({ file, isLocal }) => ({ file, isLocal }))
       )
     }
     const set = await this.#hashTree(root, tree)
@@ -185,10 +185,10 @@ export class DataLibrary {
     const placed: PlacedFile[] = []
     const findings: Finding[] = []
     for await (const { found, record, wasRead } of this.#records.hashed(scannedFiles, chunkBytes)) {
-      const { path, file, stamp, attributes } = found
+      const { path, file, stamp, attributes, isLocal } = found
       files.push({ path, chunks: chunksFrom(digestBytes(record.digests), stamp.sizeBytes, chunkBytes), ...attributes })
       // Stored digests are checked when they are served, so that wrong ones are dropped.
-      placed.push({ file, hashedAs: wasRead && isLarge && !isSmall(stamp.sizeBytes) ? stamp : undefined })
+      placed.push({ file, isLocal, hashedAs: wasRead && isLarge && !isSmall(stamp.sizeBytes) ? stamp : undefined })
       if (record.secrets !== undefined) findings.push({ ...record.secrets, file })
     }
     const present = new Set(scannedFiles.map(({ file }) => file))
@@ -255,11 +255,10 @@ export class DataLibrary {
     const chunkBytes = chunkBytesFor(manifest.files)
     const locations = await locateFiles(root, manifest).catch(() => undefined)
     if (locations === undefined) return root
-    const fsCall = createAdaptiveFileCall()
     const files: Array<StampedFile & { listed: ManifestFile }> = []
     for (const [at, { file }] of locations.entries()) {
       const listed = manifest.files[at]!
-      const stats = await fsCall('stat', file, { bigint: true }).catch(() => undefined)
+      const stats = await pooledCall('stat', file, { bigint: true }).catch(() => undefined)
       if (stats?.isFile() !== true || Number(stats.size) !== listed.sizeBytes) return file
       files.push({ file, stamp: stampOf(stats), listed })
     }

@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto'
 import type { BigIntStats, Dirent } from 'node:fs'
 import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { createAdaptiveFileCall, type FileCall } from '../../core/disk/file-calls.ts'
+import { createAdaptiveFileCall, type FileCall, pooledCall } from '../../core/disk/file-calls.ts'
+import { isOnNetworkFileSystem } from '../../core/disk/shared-folder.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, shownName } from '../archive/byte-names.ts'
 import { CredentialFilter } from '../archive/credential-files.ts'
@@ -41,6 +42,8 @@ export interface FoundFile {
   file: string
   stamp: FileStamp
   attributes: Attributes
+  /** Whether it is known to be on a local disk. A call to a network mount can hang, and must not take the node with it. */
+  isLocal?: boolean | undefined
 }
 
 export interface FoundTree {
@@ -85,8 +88,7 @@ export async function scanTree(
   except: readonly string[] = []
 ): Promise<FoundTree> {
   checkGranted(root)
-  const fsCall = createAdaptiveFileCall()
-  const stats = await statOf(root, fsCall)
+  const stats = await statOf(root, pooledCall)
   if (stats === undefined)
     throw new DataError(DataErrorCode.missing, `${root} does not exist: specify a file or directory on this machine`)
   const checkPath = isNodeManaged ? async (): Promise<void> => {} : rejectNodeData
@@ -104,7 +106,7 @@ export async function scanTree(
       isResult: isResult && !isNodeManaged,
       refuse: checkPath,
       filter,
-      fsCall,
+      fsCall: createAdaptiveFileCall(),
       skipped: new Set(except)
     })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
@@ -154,6 +156,7 @@ async function walk(folder: string, path: string, context: WalkContext): Promise
     throw unreadableError(folder, cause)
   })
   const realFolder = await realpath(folder)
+  const isLocalFolder = !(await isOnNetworkFileSystem(folder).catch(() => true))
   for (const entry of entries) {
     const name = nameOf(entry.name)
     const file = join(folder, name)
@@ -167,7 +170,9 @@ async function walk(folder: string, path: string, context: WalkContext): Promise
         DataErrorCode.unreadable,
         `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the dataset`
       )
-    const stats = await statOf(file, context.fsCall)
+    // A link or a directory may lead to another file system.
+    const isLocal = isLocalFolder && entry.isFile()
+    const stats = await statOf(file, isLocal ? context.fsCall : pooledCall)
     if (stats?.isDirectory() !== true && (await filter?.leavesOut(relativePath, await realPathOf(entry, realFolder))))
       continue
     if (entry.isSymbolicLink()) checkGranted(file)
@@ -177,7 +182,7 @@ async function walk(folder: string, path: string, context: WalkContext): Promise
     const target = entry.isSymbolicLink() && !isLinked ? nameOf(await readlink(file, 'buffer')) : ''
     if (targetProblem(relativePath, target) === undefined && target.isWellFormed())
       context.entries.push({ path: relativePath, target, ...attributesOf(await lstat(file, { bigint: true })) })
-    if (stats.isFile()) files.push(foundFile(relativePath, file, stats))
+    if (stats.isFile()) files.push(foundFile(relativePath, file, stats, isLocal))
     else if (stats.isDirectory()) {
       const real = await realpath(file)
       if (ancestors.has(real))
@@ -249,8 +254,8 @@ async function rejectNodeData(path: string, advice: string): Promise<void> {
   if (problem !== undefined) throw new DataError(DataErrorCode.unreadable, `${problem}: ${advice}`)
 }
 
-function foundFile(path: string, file: string, stats: BigIntStats): FoundFile {
-  return { path: checkedPath(path, file), file, stamp: stampOf(stats), attributes: attributesOf(stats) }
+function foundFile(path: string, file: string, stats: BigIntStats, isLocal = false): FoundFile {
+  return { path: checkedPath(path, file), file, stamp: stampOf(stats), attributes: attributesOf(stats), isLocal }
 }
 
 function attributesOf({ mtimeNs, mode }: BigIntStats): Attributes {
