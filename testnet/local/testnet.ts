@@ -5,7 +5,7 @@
  */
 import { existsSync, renameSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { responseJson, type ApiClient, apiClient } from '../../node/app/http/client.ts'
+import { responseJson, type ApiClient, anyReleaseClient } from '../../node/app/http/client.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
 import { shellWord } from '../../node/app/format/text.ts'
 import { SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
@@ -149,7 +149,8 @@ export class Testnet {
   }
 
   client(node: NodePlan): ApiClient {
-    return apiClient(socketPath(node.dataDir))
+    // A benchmark can run the nodes of an earlier release.
+    return anyReleaseClient(socketPath(node.dataDir))
   }
 
   running(node: NodePlan): boolean {
