@@ -23,8 +23,6 @@ import {
 import type { DiskStore } from './disk-store.ts'
 
 const MAX_NAMES = 5
-/** Begins the reason of a row whose backup can be tried again. */
-export const RESTORE_FAILED = 'its backup cannot be restored'
 
 export interface BackupOptions extends Pick<JobRecord, 'logName' | 'localPaths' | 'subdir'> {
   /** Set if the provider is not the job's lead. */
@@ -36,14 +34,17 @@ export interface BackupOptions extends Pick<JobRecord, 'logName' | 'localPaths' 
   mayBeEmpty?: boolean
 }
 
-/** Restores the backed-up files of a provider into a new folder in `parent`. Returns undefined if it has none. */
+/**
+ * Restores the backed-up files of a provider into a new folder in `parent`. Returns undefined if it has none. After
+ * `hasFailed`, it is worth another try.
+ */
 export async function unpackBackup(
   store: DiskStore,
   { peer, name }: Provider,
   parent: string,
   maxBytes: number,
   options: BackupOptions = {}
-): Promise<UnpackedOutput | undefined> {
+): Promise<(UnpackedOutput & { hasFailed?: true }) | undefined> {
   const row = { peer, name, folder: '', sha256: '', sizeBytes: 0 }
   const { members = [row], endedAt = Date.now(), subdir = '' } = options
   try {
@@ -81,7 +82,8 @@ export async function unpackBackup(
       ...(doubt === '' && filled === '' && { isBackup: true })
     }
   } catch (error) {
-    return { ...row, missing: true, reason: `${RESTORE_FAILED}: ${(error as Error).message}` }
+    const reason = `its backup cannot be restored: ${(error as Error).message}`
+    return { ...row, missing: true, reason, hasFailed: true }
   }
 }
 

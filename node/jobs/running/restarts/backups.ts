@@ -10,7 +10,7 @@ import { isSplit } from '../../../../protocol/requester/split.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { spareBytes } from '../../../core/disk/disk-space.ts'
 import type { EventLog } from '../../../core/events/events.ts'
-import { RESTORE_FAILED, unpackBackup } from '../../../files/storage/backup-result.ts'
+import { unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { BACKUP_STORAGE, DEFAULT_BACKUP_EVERY_MS } from '../../../files/storage/room.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
@@ -149,15 +149,15 @@ export class JobBackups {
     const before = files.get(job.job)
     if (before === undefined) return true
     const options = { ...before, members: gang.members, isWorker: member.peer !== gang.driver, mayBeEmpty }
-    const row = await saved.stores.withStore(
+    const restored = await saved.stores.withStore(
       job.job,
       async (store) => await unpackBackup(store, member, before.output, maxBytes(), options)
     )
     const record = files.get(job.job) ?? before
     const newer = record.unpacked.find(({ peer, missing }) => peer === member.peer && !missing)
-    if (row === undefined || !isWanted()) return true
+    if (restored === undefined || !isWanted()) return true
+    const { hasFailed = false, ...row } = restored
     if (row.missing && newer !== undefined) return false
-    const hasFailed = row.reason.startsWith(RESTORE_FAILED)
     const text = hasFailed ? `${row.reason}; \`swarm job result ${job.job}\` tries again` : row.reason
     const advice = newer === undefined ? DEFAULT_ADVICE : `its newer files are in ${newer.folder}`
     const reason = job.spec.needs.minNodes > 0 ? `the job ended before it could restart: ${text}` : `${text}; ${advice}`
