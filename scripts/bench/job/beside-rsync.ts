@@ -55,7 +55,11 @@ export function benchOf(row: Row): Bench {
       // Nothing reaches a provider behind NAT, so there the server runs on the public node, which is as far away.
       const host = benchNet.testnet.nodes.find(({ role }) => role === 'meeting-point') ?? benchNet.providers[0]!
       await startSshServers({ ...benchNet, providers: [host] }, servers, { isPinned: false })
-      return { [row.name]: await measure(row, benchNet, shellOf(row, benchNet, host.address), report) }
+      const shell = shellOf(row, benchNet, host.address)
+      const provider = await benchNet.testnet.status(benchNet.providers[0]!)
+      // A stranger may not keep an upload for the next job.
+      if (row.isRepeat === true) await shell(`"$BENCH_SWARM" own add ${provider?.peer}`)
+      return { [row.name]: await measure(row, benchNet, shell, report) }
     }
   }
 }
