@@ -47,6 +47,20 @@ test('the outputs of a training are applied after one question, and undone', asy
   t.deepEqual(readTree(machine.project), { ...before, ...TRAINING }, 'a restored file does not count as changed')
 })
 
+test("a provider's newer files take the place of its backup, unless a later job has continued from that", async (t) => {
+  const backup = { 'pending/1': 'a', 'pending/2': 'b', 'busy/lock': '/', state: 'file', log: 'one' }
+  const newer = { 'done/1': 'a', 'pending/2': 'b', 'state/2': 'directory', log: 'two' }
+  for (const isContinued of [false, true]) {
+    using machine = new Machine({ 'main.py': 'hers' })
+    const job = await machine.run([backup, newer])
+    await job.apply({ folders: job.folders.slice(0, 1), doubts: ['incomplete'] })
+    if (isContinued) await machine.run([])
+    const applying = job.apply({ folders: job.folders.slice(1), doubts: ['incomplete'] })
+    await (isContinued ? t.throwsAsync(applying, { code: 'ERR_APPLY_CONTINUED' }) : applying)
+    t.deepEqual(readTree(machine.project), { 'main.py': 'hers', ...(isContinued ? backup : newer) })
+  }
+})
+
 test('each area of a result goes to its place, and links follow', async (t) => {
   using machine = new Machine({ 'sub/train.py': '' })
   const result = {

@@ -31,6 +31,7 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
   )
   if (agreed.every(({ action }) => action === 'keep')) return agreed
   return await withJournal({ dataDir, job: record.job, onWait }, async (journal) => {
+    if (options.doubts.includes('incomplete')) await journal.noteIncomplete(options.folders)
     const files = await writePlan(agreed, journal, signal)
     await addWritten(dataDir, record, files)
     if (!options.doubts.includes('stranger'))

@@ -36,6 +36,7 @@ export class Journal {
   readonly #dataDir: string
   readonly #job: string
   readonly #file: string
+  readonly #incompleteFile: string
   readonly #changes: Map<string, Change>
 
   constructor(dataDir: string, job: string) {
@@ -43,6 +44,7 @@ export class Journal {
     this.#dataDir = dataDir
     this.#job = job
     this.#file = join(this.folder, 'changes.json')
+    this.#incompleteFile = join(this.folder, 'incomplete.json')
     const stored =
       statOf(this.#file) === undefined ? [] : z.array(ChangeSchema).safeParse(readJsonSync(this.#file)).data
     if (stored === undefined)
@@ -80,6 +82,21 @@ export class Journal {
     for (const change of changes) this.#changes.set(change.path, change)
     await makeFolder(this.folder, 0o700)
     await replaceFile(this.#file, JSON.stringify([...this.#changes.values()]))
+  }
+
+  /** Notes the directories of an incomplete result, such as a backup, since a newer one may follow. */
+  async noteIncomplete(folders: readonly string[]): Promise<void> {
+    await makeFolder(this.folder, 0o700)
+    await replaceFile(this.#incompleteFile, JSON.stringify([...new Set([...this.#incompleteFolders(), ...folders])]))
+  }
+
+  /** Whether these directories have taken the place of an incomplete result that was applied. */
+  isSupersededBy(folders: readonly string[]): boolean {
+    return this.#incompleteFolders().some((folder) => !folders.includes(folder))
+  }
+
+  #incompleteFolders(): string[] {
+    return z.array(z.string()).safeParse(readJsonSync(this.#incompleteFile)).data ?? []
   }
 
   /** Where the file that was replaced at `path` is saved. */

@@ -10,6 +10,8 @@ import { targetProblem } from '../../files/archive/names.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { readDeleted } from '../../files/transfer/result-notes.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { CliError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { type Baseline, isAsSent, readBaseline } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
@@ -33,7 +35,7 @@ import { isCode } from './loading.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
 import type { Doubt, Facts, Local, Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
-import { type JobRecord, rootOf } from './record.ts'
+import { type JobRecord, recentJobs, rootOf } from './record.ts'
 
 export interface ResultToApply {
   dataDir: string
@@ -60,7 +62,12 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     for (const file of await returnedIn(folder, result)) returned.push(file)
     for (const file of await deletedIn(folder, record, baseline)) returned.push(file)
   }
-  const local = await localEntries(returned, result, baseline, written)
+  const journal = new Journal(dataDir, record.job)
+  if (journal.isSupersededBy(folders)) {
+    checkNotContinued(result)
+    for (const file of deletedSinceBackup(returned, journal, record)) returned.push(file)
+  }
+  const local = await localEntries(returned, result, baseline, written, journal)
   const existing = returned.flatMap(({ path }) => (local.get(path)?.type === 'file' ? path : []))
   const isRemoved = ({ path, type }: Returned): boolean => type !== 'folder' && baseline.has(path) && !local.has(path)
   const searchPath = [record.searchPath, env['PATH'] ?? '']
@@ -132,10 +139,35 @@ async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Ba
     const info = baseline.has(path) && !hasLinkAbove(path) ? statOf(path) : undefined
     // An earlier apply has already changed its type.
     const isRetyped = info?.isDirectory() !== (baseline.get(path)?.version === 'folder')
-    return info === undefined || isRetyped
-      ? []
-      : { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
+    return info === undefined || isRetyped ? [] : deletionOf(path, info)
   })
+}
+
+/** What the job's backup has added to the project, and the job has deleted or renamed afterwards. */
+function deletedSinceBackup(returned: readonly Returned[], journal: Journal, { project }: JobRecord): Returned[] {
+  const files = new Set(returned.flatMap(({ path, type }) => (type === 'folder' ? [] : path)))
+  const folders = new Set(returned.flatMap(({ path, type }) => (type === 'folder' ? path : dirname(path))))
+  for (const folder of folders) folders.add(dirname(folder))
+  return journal.changes.flatMap(({ path, before }) => {
+    const info = before === '' && isWithin(path, project) && !hasLinkAbove(path) ? statOf(path) : undefined
+    return info === undefined || (info.isDirectory() ? folders : files).has(path) ? [] : deletionOf(path, info)
+  })
+}
+
+function deletionOf(path: string, info: Stats): Returned {
+  return { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
+}
+
+/** A later job has done the work since the backup again, so the newer files would repeat it. */
+function checkNotContinued({ dataDir, record, folders }: ResultToApply): void {
+  const [latest] = recentJobs(dataDir, record.project)
+  if (latest === undefined || latest === record.job) return
+  throw new CliError(
+    ExitCode.badResult,
+    'ERR_APPLY_CONTINUED',
+    `${latest} has continued from the backup of ${record.job}, whose newer files no longer fit the project`,
+    `copy what you need from ${folders.join(' and ')}`
+  )
 }
 
 /**
@@ -174,11 +206,11 @@ async function returnedVersion(from: string, name: string, places: Places, recor
 
 async function localEntries(
   returned: readonly Returned[],
-  { dataDir, record, isRequested, signal }: ResultToApply,
+  { record, isRequested, signal }: ResultToApply,
   baseline: Baseline,
-  written: ReadonlyMap<string, Written>
+  written: ReadonlyMap<string, Written>,
+  journal: Journal
 ): Promise<Map<string, Local>> {
-  const journal = new Journal(dataDir, record.job)
   const tracked = new TrackedFiles(record.project)
   const local = new Map<string, Local>()
   const describe = async (path: string, info: Stats): Promise<Local> => {
