@@ -43,6 +43,11 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   t.is(readFileSync(join(out, 'anna/work/a/model'), 'utf8'), 'other')
   t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
 
+  await put('index/10/0', JSON.stringify({ files: { 'swarm-tmp/shards/1': other, 'swarm-home/.history': other } }))
+  const outside = await unpack()
+  t.like(outside, { isBackup: undefined })
+  t.regex(outside!.reason, /home or \/tmp, so it cannot continue swarm-tmp\/shards\/1$/)
+
   const experiments = { 'ray_results/run/state': await put('files/3', 'state') }
   await put('index/11/0', JSON.stringify({ files: { 'work/ray_results': other }, experiments }))
   t.like(await unpack(6), { missing: false, sizeBytes: 5 })

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { roughly } from '../../core/text/duration.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
+import { OUTSIDE_FOLDERS } from '../output-schema.ts'
 import type { JobRecord, UnpackedOutput } from '../transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../transfer/output-folder.ts'
 import { addToNote, LEFT_OUT_NOTE, noteDeleted, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
@@ -91,13 +92,15 @@ export async function unpackBackup(
 function doubtsOf(saved: MemberList['files'], files: ReadonlyMap<string, SavedFile>): string {
   const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' ? path : []))
   const outputs = Object.keys(saved).flatMap((path) => (path.startsWith('output/') ? resultPathOf(path) : []))
+  const outside = Object.keys(saved).filter((path) => OUTSIDE_FOLDERS.some((area) => path.startsWith(`${area}/`)))
   const clause = (text: string, paths: string[]): string => {
     const results = paths.filter((path) => !isByProduct(path))
     return results.length === 0 ? '' : `; ${text} ${someNames(results, MAX_NAMES)}`
   }
   return (
     clause('it may have only a part of', torn) +
-    clause('a new job has an empty $SWARM_OUTPUT, so it cannot continue', outputs)
+    clause('a new job has an empty $SWARM_OUTPUT, so it cannot continue', outputs) +
+    clause('a new job gets no files of your home or /tmp, so it cannot continue', outside)
   )
 }
 
