@@ -14,6 +14,7 @@ import { secretsOfCommit } from '../../files/archive/secret-search.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { searchPaths } from '../../files/secrets/find.ts'
 import { namedHub } from '../../files/models/named-hub.ts'
+import { type Hazard, judge, missingFiles } from '../../jobs/hazards.ts'
 import type { JobSources } from '../../jobs/job.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
@@ -61,7 +62,8 @@ interface View extends UploadNotes {
   code?: string
   message?: string
   hint?: string
-  providers?: Array<{ folder: string; sizeBytes: number; reason: string }>
+  providers?: Array<{ name: string; folder: string; sizeBytes: number; missing: boolean; reason: string }>
+  hazards?: Hazard[]
 }
 
 interface ProxyOptions {
@@ -297,13 +299,17 @@ export class HostProxy {
 }
 
 /** Marks a downloaded result as incomplete if its files exist on neither machine. */
-function markDeleted({ job, upload, providers = [] }: View, host: string): void {
+function markDeleted(view: View, host: string): void {
+  const { job, upload, providers = [], hazards = [] } = view
   // The result was uploaded to a bucket, so no local files are expected.
   if (upload !== undefined) return
   const retryCommand = `swarm --on ${host} job result ${job} --output DIR`
-  for (const provider of providers)
-    if (provider.folder !== '' && provider.sizeBytes > 0 && !existsSync(provider.folder))
-      provider.reason ||= `its files are neither here nor on ${host}; try to unpack them again: ${retryCommand}`
+  const deleted = providers.filter(
+    ({ folder, sizeBytes, reason }) => reason === '' && folder !== '' && sizeBytes > 0 && !existsSync(folder)
+  )
+  for (const provider of deleted)
+    provider.reason = `its files are neither here nor on ${host}; try to unpack them again: ${retryCommand}`
+  if (deleted.length > 0) view.hazards = [...judge(missingFiles(deleted)), ...hazards]
 }
 
 /**
