@@ -54,6 +54,8 @@ export interface CollectorOptions extends OutputFetcherOptions {
   errorLinesOf?: (job: JobId) => readonly string[]
   /** Whether the lead of an attempt has changed since its start. */
   hasNewLead?: (job: JobId, attempt: number) => boolean
+  /** Whether the job was lost, and its workload has given its result folder to a retry. */
+  isReplaced?: (job: JobId) => boolean
 }
 
 interface LogFollower {
@@ -176,6 +178,7 @@ export class Collector {
     const { files, reconciler } = this.#options
     const record = files.get(effect.job)
     if (record === undefined) return { missing: [], isFinal: true }
+    await this.#avoidRetry(record)
     // An error with the log or its folder must not prevent fetching the outputs, because their providers delete them
     // afterwards.
     const { job, log } = effect
@@ -205,6 +208,13 @@ export class Collector {
     // The job ends only after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }
+  }
+
+  /** The files of a provider that comes back must not pass for a part of the retry's result. */
+  async #avoidRetry({ logName: _, ...record }: JobRecord): Promise<void> {
+    const suffix = `-lost-${record.job}`
+    if (this.#options.isReplaced?.(record.job) !== true || record.output.endsWith(suffix)) return
+    await this.#options.files.save({ ...record, output: record.output + suffix })
   }
 
   async #compare(job: JobId, rows: JobRecord['unpacked']): Promise<JobRecord['unshared']> {

@@ -469,6 +469,31 @@ test('the backups of one moment stay until every member has returned its own fil
   t.deepEqual(await foldersWith(3), ['a', 'b', 'c'])
 })
 
+test('the late files of a job that was retried stay out of the folder of the retry', async (t) => {
+  const { parts, reported, files, dir, offer } = await setUp(t)
+  const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'rows', content: 'half' }]))))
+  const output = join(dir, 'step')
+  await mkdir(output)
+  await files.create({ job: JOB, output, archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
+  const collector = new Collector({ ...parts, isReplaced: () => true })
+  const outputs = [{ peer: 'b', name: 'b', blob }]
+  for (let round = 1; round <= 2; round++) {
+    const report = reported()
+    collector.fetch({
+      type: 'fetchResult',
+      job: JOB,
+      attempt: 1,
+      log: { sha256: '', sizeBytes: 0 },
+      holders: [],
+      outputs
+    })
+    await report
+    t.is(files.get(JOB)?.output, `${output}-lost-${JOB}`)
+  }
+  t.deepEqual(await readdir(output), [])
+  t.is(await readFile(`${output}-lost-${JOB}/b/rows`, 'utf8'), 'half')
+})
+
 test('a result is downloaded whole if it cannot be rebuilt from the backup', async (t) => {
   const { parts, reported, files, dir, offer } = await setUp(t)
   const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'model.pt', content: 'w' }]))))

@@ -1,7 +1,7 @@
 /** Assembles the transfers between nodes: files, logs, results, checkpoints, and connections into running jobs. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
+import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
@@ -155,6 +155,11 @@ export function openExchange(
       rolesOf(id) {
         const job = stateOf().requester.jobs[id]
         return { holder: backupHolder(job), lead: gangOf(job)?.driver }
+      },
+      isReplaced(id) {
+        const { spec, endedAt, outcome } = stateOf().requester.jobs[id] ?? {}
+        const hasExited = outcome?.cause === EndCause.succeeded || outcome?.cause === EndCause.failed
+        return spec?.isRetried === true && endedAt !== undefined && !hasExited
       },
       errorLinesOf: (job) =>
         hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
