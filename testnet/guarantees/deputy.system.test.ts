@@ -167,7 +167,9 @@ function undisturbed({ name }: Row): string {
 
 /** Without the files' paths, which have times and the names of providers. */
 function resultsOf({ results }: Row, name: string): string[] {
-  const files = globSync(join(network.folderOf(name), 'swarm-results/*', results))
+  const found = globSync(join(network.folderOf(name), 'swarm-results/*', results))
+  // What a killed provider returns of a retried step is kept apart.
+  const files = found.filter((file) => !file.includes('.earlier-'))
   return files
     .map((file) => (file.endsWith('.txt') ? readFileSync(file, 'utf8') : hash('sha256', readFileSync(file))))
     .toSorted()
