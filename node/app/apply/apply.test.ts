@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { join, relative } from 'node:path'
 import test from 'ava'
+import { LOST_NOTE } from '../../files/transfer/result-notes.ts'
 import { type Job, Machine, readTree, type Tree, writeTree } from './_machine.ts'
 import { type ApplyOptions, isMissed } from './apply.ts'
 import { forgetApprovals, readWritten } from './ledger.ts'
@@ -52,10 +53,11 @@ test("a provider's newer files take the place of its backup, unless a later job 
   const newer = { 'done/1': 'a', 'pending/2': 'b', 'state/2': 'directory', log: 'two' }
   for (const isContinued of [false, true]) {
     using machine = new Machine({ 'main.py': 'hers' })
-    const job = await machine.run([backup, newer])
+    const job = await machine.run([backup, { [LOST_NOTE]: 'all' }, newer])
     await job.apply({ folders: job.folders.slice(0, 1), doubts: ['incomplete'] })
+    t.deepEqual(await job.apply({ folders: job.folders.slice(1, 2), doubts: ['incomplete'] }), [])
     if (isContinued) await machine.run([])
-    const applying = job.apply({ folders: job.folders.slice(1), doubts: ['incomplete'] })
+    const applying = job.apply({ folders: job.folders.slice(2), doubts: ['incomplete'] })
     await (isContinued ? t.throwsAsync(applying, { code: 'ERR_APPLY_CONTINUED' }) : applying)
     t.deepEqual(readTree(machine.project), { 'main.py': 'hers', ...(isContinued ? backup : newer) })
   }

@@ -63,7 +63,8 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     for (const file of await deletedIn(folder, record, baseline)) returned.push(file)
   }
   const journal = new Journal(dataDir, record.job)
-  if (journal.isSupersededBy(folders)) {
+  // A provider that could not pack its files returns none, which does not show that the job has deleted them.
+  if (returned.length > 0 && journal.isSupersededBy(folders)) {
     checkNotContinued(result)
     for (const file of deletedSinceBackup(returned, journal, record)) returned.push(file)
   }
