@@ -71,3 +71,11 @@ export function isHardFailure(cause: EndCause): boolean {
   ]
   return providerFaults.includes(cause)
 }
+
+/**
+ * Whether the job's program did not exit on its own. Its output may then be a checkpoint, which a retry must not
+ * delete.
+ */
+export function wasInterrupted(outcome: Pick<Outcome, 'cause'> | undefined): boolean {
+  return outcome?.cause !== EndCause.succeeded && outcome?.cause !== EndCause.failed
+}

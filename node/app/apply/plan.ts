@@ -125,11 +125,16 @@ export function planApply(facts: Facts): Decision[] {
 function retypedPaths(returned: readonly Returned[]): Set<string> {
   const deletions = returned.filter(isDeletion)
   if (deletions.length === 0) return new Set()
-  const entries = returned.filter((file) => !isDeletion(file))
+  const { files, folders } = pathsByType(returned.filter((file) => !isDeletion(file)))
+  return new Set(deletions.flatMap(({ path, type }) => ((type === 'folder' ? files : folders).has(path) ? path : [])))
+}
+
+/** `folders` includes the directories above the entries. */
+export function pathsByType(entries: readonly Returned[]): { files: Set<string>; folders: Set<string> } {
   const files = new Set(entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path)))
   const folders = new Set(entries.map(({ path, type }) => (type === 'folder' ? path : dirname(path))))
   for (const folder of folders) folders.add(dirname(folder))
-  return new Set(deletions.flatMap(({ path, type }) => ((type === 'folder' ? files : folders).has(path) ? path : [])))
+  return { files, folders }
 }
 
 function decideEach(facts: Facts): Decision[] {

@@ -33,7 +33,7 @@ import { LargeFiles } from './large-files.ts'
 import { readApprovals, readWritten, type Written } from './ledger.ts'
 import { isCode } from './loading.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
-import type { Doubt, Facts, Local, Returned } from './plan.ts'
+import { type Doubt, type Facts, type Local, pathsByType, type Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
 import { type JobRecord, recentJobs, rootOf } from './record.ts'
 
@@ -146,9 +146,7 @@ async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Ba
 
 /** What the job's backup has added to the project, and the job has deleted or renamed afterwards. */
 function deletedSinceBackup(returned: readonly Returned[], journal: Journal, { project }: JobRecord): Returned[] {
-  const files = new Set(returned.flatMap(({ path, type }) => (type === 'folder' ? [] : path)))
-  const folders = new Set(returned.flatMap(({ path, type }) => (type === 'folder' ? path : dirname(path))))
-  for (const folder of folders) folders.add(dirname(folder))
+  const { files, folders } = pathsByType(returned)
   return journal.changes.flatMap(({ path, before }) => {
     const info = before === '' && isWithin(path, project) && !hasLinkAbove(path) ? statOf(path) : undefined
     return info === undefined || (info.isDirectory() ? folders : files).has(path) ? [] : deletionOf(path, info)

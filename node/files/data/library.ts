@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { pooledCall } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Finding } from '../archive/secret-search.ts'
 import { chunksFrom } from '../blob/chunker.ts'
@@ -258,7 +257,7 @@ export class DataLibrary {
     const files: Array<StampedFile & { listed: ManifestFile }> = []
     for (const [at, { file }] of locations.entries()) {
       const listed = manifest.files[at]!
-      const stats = await pooledCall('stat', file, { bigint: true }).catch(() => undefined)
+      const stats = await stat(file, { bigint: true }).catch(() => undefined)
       if (stats?.isFile() !== true || Number(stats.size) !== listed.sizeBytes) return file
       files.push({ file, stamp: stampOf(stats), listed })
     }

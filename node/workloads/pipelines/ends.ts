@@ -70,14 +70,6 @@ export function isRetried({ job, losses }: SavedStep): boolean {
   return job.maxCostMicro === undefined && losses < MAX_LOSSES
 }
 
-/**
- * Whether the job's program did not exit on its own. Its output may then be a checkpoint, which a retry must not
- * delete.
- */
-export function wasInterrupted({ outcome }: JobView): boolean {
-  return outcome?.cause !== EndCause.succeeded && outcome?.cause !== EndCause.failed
-}
-
 /** A step's next state when its map has ended. */
 export function afterMap(step: SavedStep, view: MapView): SavedStep {
   const { state, pieces, done, failed, failures } = view

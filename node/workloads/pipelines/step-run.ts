@@ -16,8 +16,9 @@ import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import { acceptedWarnings } from '../../jobs/hazards.ts'
+import { wasInterrupted } from '../../../protocol/requester/outcome.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { afterJob, afterLostInput, afterMap, markFailed, isRetried, wasInterrupted } from './ends.ts'
+import { afterJob, afterLostInput, afterMap, markFailed, isRetried } from './ends.ts'
 import { isWanted, stepOfInputs, dependenciesOf } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
@@ -201,7 +202,7 @@ export class StepRun implements Run<StepsView> {
       if (view.refusal !== undefined) throw new Error(view.refusal.message)
       const result = await this.#options.node.result(job)
       // If recording fails, as on a full disk, the next run backs the result up instead of deleting it.
-      if (!wasInterrupted(view)) await this.#options.folders.record(name, result).catch(() => {})
+      if (!wasInterrupted(view.outcome)) await this.#options.folders.record(name, result).catch(() => {})
       await this.#warn((await jobWarnings(this.#options.node, job)).map((warning) => `${name}: ${warning}`))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {

@@ -1,9 +1,10 @@
 /** Assembles the transfers between nodes: files, logs, results, checkpoints, and connections into running jobs. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
+import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
@@ -158,8 +159,7 @@ export function openExchange(
       },
       isReplaced(id) {
         const { spec, endedAt, outcome } = stateOf().requester.jobs[id] ?? {}
-        const hasExited = outcome?.cause === EndCause.succeeded || outcome?.cause === EndCause.failed
-        return spec?.isRetried === true && endedAt !== undefined && !hasExited
+        return spec?.isRetried === true && endedAt !== undefined && wasInterrupted(outcome)
       },
       errorLinesOf: (job) =>
         hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
