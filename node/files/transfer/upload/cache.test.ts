@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type HeldArchive, heldArchiveBytes } from '../../../../protocol/messages/held-archives.ts'
 import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
+import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { packDirectory } from '../../archive/pack.ts'
 import { bytesFrom, projectFile, served, writeProject } from './_projects.ts'
 import { UploadCache } from './cache.ts'
@@ -14,7 +15,7 @@ const FILES = 200
 
 function provider(t: ExecutionContext, maxBytes = 1e9) {
   const into = fs.mkdtempSync(join(tmpdir(), 'swarm-upload-'))
-  t.teardown(() => fs.rmSync(into, { recursive: true }))
+  t.teardown(async () => await deleteFolder(into))
   const dir = join(into, 'project')
   const file = join(into, 'received')
   const seed = randomUUID()

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { createRng } from '../../../../protocol/rng.ts'
 import { openRanges } from '../../../core/disk/ranges.ts'
+import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { PackCache } from '../../archive/pack-cache.ts'
 import { type PackedArchive, packDirectory } from '../../archive/pack.ts'
 import { assemble, openPatched } from '../../archive/patch/patch-file.ts'
@@ -30,9 +31,10 @@ function nodes(t: ExecutionContext, packAheadMs = 3_600_000) {
   const dir = join(top, 'project')
   const links = fs.mkdtempSync(join(top, 'links-'))
   const packCache = new PackCache(() => Date.now() + packAheadMs, links)
-  t.teardown(() => {
+  t.teardown(async () => {
     packCache.stop()
-    fs.rmSync(top, { recursive: true })
+    // The cache may still be emptying its trash, and `rmSync` gives up when a file disappears under it.
+    await deleteFolder(top)
   })
   writeProject(dir, FILES)
   const state = { aheadMs: 0, sentBytes: 0, misses: [] as string[], alter: (piece: Buffer) => piece }

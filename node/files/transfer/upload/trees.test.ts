@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { createRng } from '../../../../protocol/rng.ts'
+import { deleteFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { packDirectory } from '../../archive/pack.ts'
 import { compressEntries, FRAME_END } from '../../archive/segments.ts'
 import { entryHeader } from '../../archive/write-tar.ts'
@@ -27,7 +28,7 @@ function describe(dir: string): string[] {
 
 function provider(t: ExecutionContext, maxBytes = 1e9) {
   const into = fs.mkdtempSync(join(tmpdir(), 'swarm-trees-'))
-  t.teardown(() => fs.rmSync(into, { recursive: true }))
+  t.teardown(async () => await deleteFolder(into))
   const dir = join(into, 'project')
   writeProject(dir, 200)
   const options = {
