@@ -2,11 +2,11 @@
  * A provider whose node was killed returns what its job had written, in every sandbox. Until then, its backup does.
  * `TEST_ROWS='userns|image'` runs only the rows whose titles match.
  */
-import { createHash } from 'node:crypto'
-import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { createHash, randomUUID } from 'node:crypto'
+import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
-import { LOST_NOTE } from '../../node/files/transfer/result-notes.ts'
+import { NOTES } from '../../node/files/transfer/result-notes.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import type { JobResult } from '../../node/jobs/job.ts'
 import type { LogLine } from '../../protocol/checker/checker.ts'
@@ -40,6 +40,15 @@ const RESUMING = [
   'rmdir empty'
 ].join('\n')
 
+/** Keeps its rows in the directory `$1`, its cursor in the project, and at last copies the rows there too. */
+const APPENDING = [
+  'for row in $(seq $(($(cat cursor) + 1)) 3); do',
+  '  echo row $row >> "$(eval echo $1)/$2"; echo $row > cursor',
+  '  [ $row != 2 ] || [ -e hurry ] || { echo saved; sleep 600; }',
+  'done',
+  'cp "$(eval echo $1)/$2" all.txt'
+].join('\n')
+
 const isChosen = (title: string): boolean => new RegExp(process.env['TEST_ROWS'] ?? '').test(title)
 const rows = SANDBOXES.filter(isChosen).map((sandbox): Placement => ({ workload: 'job', sandbox }))
 const backupRows = (
@@ -50,13 +59,23 @@ const backupRows = (
     { title: 'backup of rank 1', workload: 'per-node', sandbox: 'full', writer: 1 }
   ] as const
 ).filter(({ title }) => isChosen(title))
+const appendingRows = (
+  [
+    { title: 'rows in the output of a backup', place: '$SWARM_OUTPUT', comesBack: false },
+    { title: 'rows in the home of a backup', place: '$HOME', comesBack: false },
+    { title: 'rows in /tmp of a backup', place: '/tmp', comesBack: false },
+    { title: 'rows in the output of a provider that comes back', place: '$SWARM_OUTPUT', comesBack: true }
+  ] as const
+)
+  .filter(({ title }) => isChosen(title))
+  .map((row) => ({ ...row, workload: 'job', sandbox: 'full' }) as const)
 let network: Network
 
 if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network({ requesterEnv: { TEST_BACKUP_EVERY_MS: '3000' } })
-    await network.up([...rows, ...backupRows])
+    await network.up([...rows, ...backupRows, ...appendingRows])
   })
   ava.after.always(async () => await network.down())
 }
@@ -114,6 +133,45 @@ for (const row of backupRows)
     t.deepEqual([read('rows.txt'), read('latest')], ['row 1\nrow 2\nrow 3\n', 'row 1\nrow 2\nrow 3\n'])
   })
 
+for (const [index, row] of appendingRows.entries())
+  test(`${NEEDS} ${row.title}: no job continues from the cursor without them`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { requester } = network
+    const name = `appending-${index}`
+    const file = `rows-${randomUUID()}.log`
+    t.teardown(() => rmSync(join('/tmp', file), { force: true }))
+    await requester.write({ [`${name}/program.sh`]: APPENDING, [`${name}/cursor`]: '0\n' })
+    const swarm = async (...args: string[]) =>
+      await run(requester.command(['env', '-C', network.folderOf(name), 'swarm', ...args]))
+    const flags = ['--yes', `--name=${name}`, '--ray=none', '--wait=5m', ...network.flagsOf(row)]
+    const submit = async (...more: string[]) =>
+      await swarm('run', ...flags, ...more, '--', 'sh', 'program.sh', row.place, file)
+
+    await submit('--detach')
+    const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
+    await untilCopied(job)
+    const provider = network.machine(providersOf(row)[0])
+    await crash(provider)
+    if (row.comesBack) await restart(provider)
+    else await swarm('cancel', job)
+    await network.until(async () => {
+      const { stderr } = await swarm('job', 'result', job)
+      return stderr.includes(row.comesBack ? 'the last writes' : 'its last backup') || undefined
+    })
+    const applied = await swarm('job', 'apply', job, '--yes')
+    if (!row.comesBack) await restart(provider)
+    await requester.write({ [`${name}/hurry`]: '' })
+    const refused = await submit()
+    t.is(refused.code, 2, refused.stderr)
+    t.regex(refused.stderr, new RegExp(`without .*${file}.*job apply ${job} --undo`, 's'))
+    t.is(applied.code, 0, applied.stderr)
+
+    await swarm('job', 'apply', job, '--undo')
+    const anew = await submit()
+    t.is(anew.code, 0, anew.stderr)
+    t.is(readFileSync(join(network.folderOf(name), 'all.txt'), 'utf8'), 'row 1\nrow 2\nrow 3\n')
+  })
+
 for (const row of backupRows.filter(({ sandbox, writer }) => sandbox === 'full' && writer === 0))
   test(`${NEEDS} ${row.title}: what it has is not sent again with the result`, async (t) => {
     t.timeout(DOWNLOAD_MS)
@@ -165,7 +223,8 @@ async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Pr
   const { requester } = network
   const provider = network.machine(providersOf(row)[0])
   await requester.write({ 'program.sh': PROGRAM, 'notes.txt': 'sent\n', 'unchanged.txt': 'sent\n' })
-  const flags = [`--name=${name}`, '--ray=none', '--wait=5m', ...network.flagsOf(row)]
+  // The rows share a project, in which an applied backup would hold up the next job.
+  const flags = [`--name=${name}`, `--output=../${name}`, '--ray=none', '--wait=5m', ...network.flagsOf(row)]
   await requester.ok('run', '-dy', ...flags, '--', 'sh', 'program.sh', linkTarget)
   const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
   await network.until(async () => (await network.log(job)).includes('saved') || undefined)
@@ -180,6 +239,6 @@ async function crashDuringJob(row: Placement, name: string, linkTarget = ''): Pr
   )
   const { stdout } = await requester.swarm('job', 'result', job, '--json')
   const { folder } = (JSON.parse(stdout) as JobResult).providers[0]!
-  const paths = globSync('*.{pt,txt}', { cwd: folder, exclude: [LOST_NOTE] })
+  const paths = globSync('*.{pt,txt}', { cwd: folder, exclude: NOTES })
   return Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }

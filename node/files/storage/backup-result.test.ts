@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'ava'
-import { readDeleted } from '../transfer/result-notes.ts'
+import { readDeleted, readOutputs } from '../transfer/result-notes.ts'
 import { unpackBackup } from './backup-result.ts'
 import { DiskStore } from './disk-store.ts'
 
@@ -38,15 +38,13 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   t.like(await unpack(6), { missing: true })
   const row = await unpack()
   t.like(row, { missing: false, folder: join(out, 'anna'), sizeBytes: 12, isBackup: undefined })
-  t.regex(row!.reason, /empty \$SWARM_OUTPUT, so it cannot continue a\/model$/)
-  t.deepEqual([readdirSync(out), readdirSync(join(out, 'anna'))], [['anna'], ['a', 'swarm-left-out.txt', 'work']])
+  t.deepEqual(await readOutputs(row!.folder), ['a/model'])
+  t.deepEqual(
+    [readdirSync(out), readdirSync(join(out, 'anna'))],
+    [['anna'], ['a', 'swarm-left-out.txt', 'swarm-output.txt', 'work']]
+  )
   t.is(readFileSync(join(out, 'anna/work/a/model'), 'utf8'), 'other')
   t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
-
-  await put('index/10/0', JSON.stringify({ files: { 'swarm-tmp/shards/1': other, 'swarm-home/.history': other } }))
-  const outside = await unpack()
-  t.like(outside, { isBackup: undefined })
-  t.regex(outside!.reason, /home or \/tmp, so it cannot continue swarm-tmp\/shards\/1$/)
 
   const experiments = { 'ray_results/run/state': await put('files/3', 'state') }
   await put('index/11/0', JSON.stringify({ files: { 'work/ray_results': other }, experiments }))

@@ -3,10 +3,9 @@ import { posix } from 'node:path'
 import { roughly } from '../../core/text/duration.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
-import { OUTSIDE_FOLDERS } from '../output-schema.ts'
 import type { JobRecord, UnpackedOutput } from '../transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../transfer/output-folder.ts'
-import { addToNote, LEFT_OUT_NOTE, noteDeleted, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
+import { addToNote, LEFT_OUT_NOTE, notePaths, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
 import { isByProduct } from '../transfer/unshared/by-products.ts'
 import {
   type BackupObjects,
@@ -63,16 +62,18 @@ export async function unpackBackup(
     const emptyFolders = Object.entries(list.folders).flatMap(([path, [, , isEmpty]]) =>
       isEmpty ? resultPathOf(path) : []
     )
+    const outputs = Object.keys(list.files).flatMap((path) => (path.startsWith('output/') ? resultPathOf(path) : []))
     const fill = async (partial: string): Promise<string> => {
       const leftOut = await writeSavedFiles(objects, files, partial, emptyFolders)
       const summary = await summarizeMissing(partial, leftOut)
       await addToNote(partial, LEFT_OUT_NOTE, leftOut)
-      await noteDeleted(partial, deleted)
+      await notePaths(partial, deleted, outputs)
       return summary && `, without ${summary}`
     }
     const place = [parent, outputFolderName(row, members), logNumberOf(options.logName)] as const
     const { folder, filled } = await fillNewFolder(...place, fill)
-    const doubt = doubtsOf(list.files, files)
+    const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
+    const doubt = torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
     const reason = `these files are ${backup}${filled}${doubt}`
     return {
       ...row,
@@ -86,22 +87,6 @@ export async function unpackBackup(
     const reason = `its backup cannot be restored: ${(error as Error).message}`
     return { ...row, missing: true, reason, hasFailed: true }
   }
-}
-
-/** Why the same command might not resume rightly from these files, as clauses that each begin with a semicolon. */
-function doubtsOf(saved: MemberList['files'], files: ReadonlyMap<string, SavedFile>): string {
-  const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' ? path : []))
-  const outputs = Object.keys(saved).flatMap((path) => (path.startsWith('output/') ? resultPathOf(path) : []))
-  const outside = Object.keys(saved).filter((path) => OUTSIDE_FOLDERS.some((area) => path.startsWith(`${area}/`)))
-  const clause = (text: string, paths: string[]): string => {
-    const results = paths.filter((path) => !isByProduct(path))
-    return results.length === 0 ? '' : `; ${text} ${someNames(results, MAX_NAMES)}`
-  }
-  return (
-    clause('it may have only a part of', torn) +
-    clause('a new job has an empty $SWARM_OUTPUT, so it cannot continue', outputs) +
-    clause('a new job gets no files of your home or /tmp, so it cannot continue', outside)
-  )
 }
 
 /** The list of the lead, or of a worker at the same moment, and when it was written. */

@@ -147,6 +147,7 @@ for (const release of RELEASES)
       'out/last/model.bin': WRITTEN['out/checkpoint-20/model.bin'],
       'out/last/state.json': WRITTEN['out/checkpoint-20/state.json'],
       'metrics.csv': METRICS,
+      'swarm-output.txt': 'metrics.csv\n',
       'ray_results/run/trial/result.json': TRIAL_RESULT
     })
   })

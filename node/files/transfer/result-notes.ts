@@ -18,8 +18,21 @@ const DELETED_NOTE = 'swarm-deleted.txt'
 export const RENAMED_NOTE = 'swarm-renamed.txt'
 /** Says what a restarted job has done with its restored files. The requester reads and removes it. */
 export const RESTORED_NOTE = 'swarm-restored.txt'
+/** Lists the files that were in `$SWARM_OUTPUT`, in a backup and in the result of a provider that has come back. */
+const OUTPUT_NOTE = 'swarm-output.txt'
 
-export const NOTES = [LOST_NOTE, LEFT_OUT_NOTE, LEFT_BEHIND_NOTE, DELETED_NOTE, RENAMED_NOTE, RESTORED_NOTE]
+export const NOTES = [
+  LOST_NOTE,
+  LEFT_OUT_NOTE,
+  LEFT_BEHIND_NOTE,
+  DELETED_NOTE,
+  RENAMED_NOTE,
+  RESTORED_NOTE,
+  OUTPUT_NOTE
+]
+
+/** The line that `pack.py` adds to `LOST_NOTE` for a provider that has come back. */
+export const RESTART_LOSS = "/tmp and the last writes: they may be missing, because the provider's node restarted"
 
 /** The maximum number of missing files listed in `reason`. The rest appear only in the notes. */
 const MAX_LISTED_FILES = 10
@@ -49,17 +62,27 @@ export async function summarizeLeftBehind(folder: string): Promise<string> {
  * before its entries. The paths are the provider's word, and may lead anywhere.
  */
 export async function readDeleted(folder: string): Promise<string[]> {
+  return await readPaths(folder, DELETED_NOTE)
+}
+
+/** Relative to the result's folder. The packer cuts a long list. */
+export async function readOutputs(folder: string): Promise<string[]> {
+  return await readPaths(folder, OUTPUT_NOTE)
+}
+
+async function readPaths(folder: string, note: string): Promise<string[]> {
   // What follows the last line feed is empty, or a part of a path.
-  const lines = (await readNote(folder, DELETED_NOTE, MAX_DELETED_BYTES)).split('\n').slice(0, -1)
+  const lines = (await readNote(folder, note, MAX_DELETED_BYTES)).split('\n').slice(0, -1)
   return lines.filter((line) => line !== '').map(unescapeName)
 }
 
-/** Writes what `readDeleted` reads. */
-export async function noteDeleted(folder: string, paths: readonly string[]): Promise<void> {
+/** Writes what `readDeleted` and `readOutputs` read. */
+export async function notePaths(folder: string, deleted: readonly string[], outputs: readonly string[]): Promise<void> {
   const escape = (char: string): string =>
     [...bytesOf(char)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('')
-  const lines = paths.map((path) => path.replaceAll(/[\\\p{Cc}\p{Cs}]/gu, escape))
-  await addToNote(folder, DELETED_NOTE, lines)
+  const lineOf = (path: string): string => path.replaceAll(/[\\\p{Cc}\p{Cs}]/gu, escape)
+  await addToNote(folder, DELETED_NOTE, deleted.map(lineOf))
+  await addToNote(folder, OUTPUT_NOTE, outputs.map(lineOf))
 }
 
 /** The inverse of `shown` in `result_notes.py`. */

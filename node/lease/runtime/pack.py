@@ -393,6 +393,7 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
     pack_outward(archive)
     if given.get("wasInterrupted"):
         notes.leave_out("/tmp and the last writes", "they may be missing, because the provider's node restarted", LOST)
+        notes.add_outputs(archive.names)
     notes.is_work = True
     if os.path.isdir(given["sent"]):
         pack_areas(archive, work, work_problem, "/work")

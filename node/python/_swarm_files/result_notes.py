@@ -3,6 +3,7 @@
 swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. Both
 fail the run. Outside of `$SWARM_OUTPUT`, swarm-left-behind.txt takes that rest, since no content is lost with it.
 swarm-deleted.txt names every uploaded entry that is gone. For swarm-restored.txt, see `restored.py`.
+After a crash, swarm-output.txt names the files of `$SWARM_OUTPUT`, which a new job cannot continue.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ import re
 from collections.abc import Iterable, Iterator
 
 LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
-DELETED, RESTORED = "swarm-deleted.txt", "swarm-restored.txt"
-_ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED, RESTORED)
+DELETED, RESTORED, OUTPUT = "swarm-deleted.txt", "swarm-restored.txt", "swarm-output.txt"
+_ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED, RESTORED, OUTPUT)
 _MAX_LINES = 1000
 _MAX_LINE_BYTES = 780
 
@@ -38,6 +39,11 @@ class Notes:
 
     def put(self, note: str, content: bytes) -> None:
         self._lines[note] = [content]
+
+    def add_outputs(self, is_folder: dict[str, bool]) -> None:
+        for name in is_folder:
+            if not is_folder[name]:
+                self.add(OUTPUT, shown(name.replace("\\", "\\\\")))
 
     def put_deleted(self, paths: Iterable[str]) -> None:
         """The requester deletes these paths, so the list is never cut, and a backslash is escaped too."""

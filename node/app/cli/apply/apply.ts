@@ -7,6 +7,7 @@ import type { JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { type Apart, whyApart } from '../../apply/apart.ts'
 import { type Answer, applyResult, isMissed, isStaging } from '../../apply/apply.ts'
+import { noteUnresumable } from '../../apply/incomplete.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { type Decision, isWrite, type KeepReason, planApply, type Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, markSettled } from '../../apply/record.ts'
@@ -16,7 +17,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { isWholeBackup, type LocalResult, localResult } from './result.ts'
+import { hasLostProvider, isWholeAfterCrash, isWholeBackup, type LocalResult, localResult } from './result.ts'
 import {
   printApart,
   printChanges,
@@ -70,7 +71,7 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
     )
   const { result, ...found } = await localResult(client, record, view)
   const apart = request.isRequested ? undefined : await whyApart(request.dataDir, record, found.folders)
-  const isWhole = !found.doubts.includes('incomplete')
+  const isWhole = !found.doubts.includes('incomplete') || isWholeAfterCrash(result, view)
   if (apart !== undefined) {
     await markSettled(request.dataDir, record)
     printApart((request.terminal ?? output).err, apart, record)
@@ -84,6 +85,7 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
   const confirm = async (asked: readonly Decision[]): Promise<Answer> =>
     (answer = await answerFor({ ...request, isAnswered }, asked)) ?? false
   const files = (await decisionsOf(request, found, confirm)).filter((file) => !isStaging(file, record))
+  if (!isDryRun && hasLostProvider(result, view)) await noteUnresumable(request.dataDir, record, found.folders, files)
   if (!isDryRun) printApplied(request, files)
   else if (!output.json) printChanges(output.out, files, record)
   if (request.isRequested && files.every(({ action }) => action === 'same')) output.err.line('nothing to apply')

@@ -8,6 +8,7 @@ import { statOf } from '../../../files/tree/disk.ts'
 import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { membersOf } from '../../apply/apart.ts'
+import { forgetUnresumable, readUnresumable } from '../../apply/incomplete.ts'
 import type { Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -26,8 +27,11 @@ import type { Applied, ApplyRequest } from './apply.ts'
 /** The `--yes` of `swarm run` was typed before anybody knew where the job would run, and what it would return. */
 const UNFORESEEN: readonly Question[] = ['stranger', 'incomplete', 'unsent']
 const MAX_NAMED_JOBS = 5
+const MAX_NAMED_FILES = 5
 
 type Context = Pick<ApplyRequest, 'client' | 'dataDir' | 'env' | 'output' | 'terminal' | 'left'>
+
+type NewWork = Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 'strict'>>
 
 export type ApplyReport = Applied | { complete: false; error: ErrorReport }
 
@@ -73,16 +77,39 @@ async function applyPending(context: Context, record: JobRecord, view: JobView):
  * @param terminal where questions go if `--quiet` suppresses the invocation's output
  * @throws UsageError if the new work would lack files of such a job
  */
-export async function applyFinished(
-  invocation: Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 'strict'>>,
-  terminal: Output = invocation.output
-): Promise<void> {
-  const { flags, env, output } = invocation
+export async function applyFinished(invocation: NewWork, terminal: Output = invocation.output): Promise<void> {
+  const { flags, env } = invocation
   const dir = await realPathOf(resolve(flags.workingDir ?? '.')).catch(() => '')
   if (statOf(dir)?.isDirectory() !== true) return
   const node = await findNode(flags, env)
-  const pending = openRecords(node.dataDir, projectRoot(dir, env)).filter((record) => record.pending)
-  if (pending.length === 0) return
+  const root = projectRoot(dir, env)
+  const pending = openRecords(node.dataDir, root).filter((record) => record.pending)
+  if (pending.length > 0) await applyEnded(invocation, node, pending, terminal)
+  checkResumable(invocation, node, root, terminal)
+}
+
+/** No command shows whether it resumes, so the check holds for all. */
+function checkResumable({ flags }: NewWork, { dataDir, config }: NodeLocation, root: string, { err }: Output): void {
+  for (const { record, paths } of readUnresumable(dataDir, root)) {
+    const names = plain(someNames(paths, MAX_NAMED_FILES))
+    const problem = `this would continue from the files of ${labelOf(record)}, whose provider was lost, but without ${names}: a new job gets only the project`
+    if (resolveStrict(flags, config))
+      throw new UsageError(
+        problem,
+        `begin anew with \`${applyCommand(record)} --undo\`, or pass --no-strict once if no job needs those files; with --min-nodes, a job restarts with all its files`
+      )
+    warn(err, problem)
+    if (flags.dryRun !== true) forgetUnresumable(dataDir, record)
+  }
+}
+
+async function applyEnded(
+  invocation: NewWork,
+  node: NodeLocation,
+  pending: readonly JobRecord[],
+  terminal: Output
+): Promise<void> {
+  const { flags, env, output } = invocation
   if (flags.detach === true || flags.dryRun === true) return await nameFinished(invocation, node, pending, terminal)
   await using cleanup = new AsyncDisposableStack()
   const ended = await endedJobs(

@@ -1,7 +1,9 @@
 /** Finds a job's result on this machine, and what speaks against trusting it. */
 import { join } from 'node:path'
+import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
+import { RESTART_LOSS } from '../../../files/transfer/result-notes.ts'
 import type { JobResult, JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { statOf } from '../../../files/tree/disk.ts'
@@ -11,6 +13,7 @@ import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { isTrusted } from '../../format/relation.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
+import { exitCodeOf } from '../../job-text/outcome.ts'
 import type { PlanRow } from '../../job-text/plan.ts'
 import { failingHazards } from '../../../jobs/hazards.ts'
 
@@ -55,6 +58,21 @@ export function isWholeBackup({ providers }: JobResult): boolean {
   const isEmpty = ({ missing, reason, sizeBytes }: (typeof others)[number]): boolean =>
     !missing && reason === '' && sizeBytes === 0
   return others.length < providers.length && others.every(isEmpty)
+}
+
+/** Whether the result has all that the job had written at a crash: a whole backup, or the files of a provider that is back. */
+export function isWholeAfterCrash(result: JobResult, { outcome }: JobView): boolean {
+  if (!wasInterrupted(outcome) || result.dropped !== undefined) return false
+  return (
+    isWholeBackup(result) ||
+    result.providers.every(({ missing, reason }) => !missing && [RESTART_LOSS, ''].includes(reason))
+  )
+}
+
+/** Whether a provider was lost while the program ran. A job that waits for a silent one may have been canceled. */
+export function hasLostProvider({ providers }: JobResult, { outcome }: JobView): boolean {
+  if (outcome === undefined || !wasInterrupted(outcome)) return false
+  return exitCodeOf(outcome, true) === ExitCode.lost || providers.some(({ reason }) => reason !== '')
 }
 
 /**

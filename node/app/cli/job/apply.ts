@@ -1,5 +1,6 @@
 /** `swarm job apply JOB`: puts a result where the local run would have written it. */
 import { undoResult } from '../../apply/apply.ts'
+import { forgetUnresumable } from '../../apply/incomplete.ts'
 import { applyCommand, type JobRecord, readRecord, UNDO_DAYS } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -82,6 +83,7 @@ async function undo({ flags, output }: Invocation<ApplyFlags>, dataDir: string, 
   else if (isDryRun) printChanges(out, files, record)
   if (files.length === 0) err.line(`nothing to undo; Swarm remembers what it applied for ${UNDO_DAYS} days`)
   if (isDryRun) return exitCode
+  if (complete) forgetUnresumable(dataDir, record)
   printDone(err, files, record)
   printKept(err, 'not undone', files, record)
   if (!complete) err.line(`${err.colors.dim('→')} move your version away, and repeat this command`)
