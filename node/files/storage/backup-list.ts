@@ -6,13 +6,16 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { ArchiveScan } from '../archive/inspect.ts'
 import { ARCHIVE_LIMITS } from '../archive/limits.ts'
 import { pathProblem } from '../archive/names.ts'
+import { ByteReader } from '../archive/read-tar.ts'
 import { EntryWriter } from '../archive/write-entries.ts'
 import { OUTSIDE_FOLDERS } from '../output-schema.ts'
+import { MAX_SPARSE_RATIO } from '../transfer/output-folder.ts'
 import type { DiskStore } from './disk-store.ts'
 
 /** In a backup, the numbers of workers that joined a running attempt start here. The other members have their rank. */
 export const FIRST_ADDED = 100_000
 const MAX_LIST_BYTES = 128 * 1024 * 1024
+const CHUNK_BYTES = 1 << 20
 
 /** The types of tar entries. */
 const FILE = '0'
@@ -34,7 +37,10 @@ const SavedFile = z.object({
   /** The same for all hard links to one file. */
   twin: z.string().optional(),
   key: z.string().optional(),
-  parts: z.array(z.tuple([z.string(), Count, Count])).optional()
+  parts: z.array(z.tuple([z.string(), Count, Count])).optional(),
+  size: Count.optional(),
+  /** Of a sparse file: the start and the end of each piece of data. Only these are stored. */
+  pieces: z.array(z.tuple([Count, Count])).optional()
 })
 export type SavedFile = z.infer<typeof SavedFile>
 const SavedFiles = z.record(z.string(), SavedFile).default({})
@@ -115,9 +121,22 @@ export function isStored(objects: BackupObjects, { key, parts = [] }: SavedFile)
   return [key ?? [], parts.map(([each]) => each)].flat().every((each) => objects.sizeOf(each) !== undefined)
 }
 
+/** Without holes. */
 export function totalBytes(objects: BackupObjects, files: Iterable<SavedFile>): number {
   const sizes = [...files].flatMap((file) => partsOf(objects, file).map(([, , size]) => size))
   return sizes.reduce((sum, size) => sum + size, 0)
+}
+
+/** Returns `totalBytes`. @throws if the files are too large for a result */
+export function checkedBytes(objects: BackupObjects, files: readonly SavedFile[], maxBytes: number): number {
+  const sizeBytes = totalBytes(objects, files)
+  const withHoles = files.reduce((sum, file) => sum + lengthOf(objects, file), 0)
+  if (sizeBytes > maxBytes || withHoles > MAX_SPARSE_RATIO * maxBytes) throw new Error('it exceeds --max-result')
+  return sizeBytes
+}
+
+function lengthOf(objects: BackupObjects, file: SavedFile): number {
+  return file.pieces === undefined ? totalBytes(objects, [file]) : (file.size ?? 0)
 }
 
 /**
@@ -135,7 +154,7 @@ export async function writeSavedFiles(
   const writer = new EntryWriter(folder, true, true)
   const add = async (flag: string, path: string, file: SavedFile, target = ''): Promise<void> => {
     const mode = ((file.mode ?? 0o644) & 0o755) | 0o600
-    const entry = { flag, path, target, mode, isExecutable: false, sizeBytes: totalBytes(objects, [file]) }
+    const entry = { flag, path, target, mode, isExecutable: false, sizeBytes: lengthOf(objects, file) }
     const accepted = scan.contents.entries.length
     scan.add(entry)
     if (scan.contents.entries.length === accepted) return
@@ -158,10 +177,29 @@ export function partsOf(objects: BackupObjects, { key, parts = [] }: SavedFile):
 }
 
 async function* contentOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
+  const { pieces, size = 0 } = file
+  if (pieces === undefined) return yield* dataOf(objects, file)
+  await using data = new ByteReader(dataOf(objects, file))
+  let at = 0
+  for (const [start, end] of pieces) {
+    if (start < at || end < start || end > size) throw new Error('its list is damaged')
+    yield* zeros(start - at)
+    yield* data.take(end - start)
+    at = end
+  }
+  yield* zeros(size - at)
+}
+
+function* zeros(count: number): Generator<Buffer> {
+  const chunk = Buffer.alloc(Math.min(count, CHUNK_BYTES))
+  for (let left = count; left > 0; left -= CHUNK_BYTES) yield chunk.subarray(0, left)
+}
+
+async function* dataOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
   for (const [key, start, size] of partsOf(objects, file))
     if (size > 0) yield* readRange(await objects.fetch(key), start, size)
 }
 
 export function readRange(file: string, start: number, size: number): AsyncIterable<Buffer> {
-  return createReadStream(file, { start, end: start + size - 1, highWaterMark: 1 << 20 })
+  return createReadStream(file, { start, end: start + size - 1, highWaterMark: CHUNK_BYTES })
 }

@@ -10,6 +10,7 @@ import { isByProduct } from '../transfer/unshared/by-products.ts'
 import {
   type BackupObjects,
   byResultPath,
+  checkedBytes,
   isStored,
   isWritable,
   MemberList,
@@ -57,8 +58,7 @@ export async function unpackBackup(
     const backup = `its last backup, taken ${roughly(Math.max(0, endedAt - at))} before the job ended`
     if (files.size === 0 && deleted.length === 0 && options.mayBeEmpty !== true)
       return { ...row, missing: true, reason: `there are no files in ${backup}` }
-    const sizeBytes = totalBytes(objects, files.values())
-    if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
+    const sizeBytes = checkedBytes(objects, [...files.values()], maxBytes)
     const emptyFolders = Object.entries(list.folders).flatMap(([path, [, , isEmpty]]) =>
       isEmpty ? resultPathOf(path) : []
     )

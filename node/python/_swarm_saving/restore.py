@@ -17,6 +17,7 @@ from _swarm_saving.groups import group_of, is_log
 from _swarm_saving.index import Entry, parts_of
 from _swarm_saving.places import Folder, Mark, folders_above, mark_of, shown
 from _swarm_saving.snapshot import SMALL_BYTES
+from _swarm_saving.sparse import write_with_holes
 from _swarm_saving.uploads import PACK
 from swarm import storage
 
@@ -118,7 +119,8 @@ def _place(entry: Entry, target: str, get_pack: Callable[[str], bytes]) -> None:
                 storage.download(entry["key"], partial)
             else:
                 with open(partial, "wb") as file:
-                    file.writelines(_blocks(entry, get_pack))
+                    pieces = entry.get("pieces", [(0, entry["size"])])
+                    write_with_holes(file, _blocks(entry, get_pack), pieces, entry["size"])
             os.chmod(partial, entry["mode"])
         os.replace(partial, target)
     finally:

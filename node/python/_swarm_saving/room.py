@@ -18,6 +18,8 @@ _MAX_JOB_OBJECTS = 9_000
 _FEW_OBJECTS, _PACKED_BYTES = 200, 1 << 20
 # The share of the storage that lists may take.
 _FOR_LISTS = 0.01
+# With their holes, files may be so many times larger than the limit, as in a result.
+_MAX_SPARSE_RATIO = 8
 
 
 def fill(member: Member, uploads: Uploads, snapshot: Snapshot, marks: dict[str, Mark]) -> dict[str, Entry]:
@@ -33,10 +35,13 @@ def fill(member: Member, uploads: Uploads, snapshot: Snapshot, marks: dict[str, 
         prefixes = {}
         for path in new:
             prefixes[path] = uploads.prefix_of(path, snapshot)
-        new_bytes = sum(marks[each].size - prefix.size for each, prefix in prefixes.items())
+        new_bytes = sum(snapshot.data_bytes(each) - prefix.size for each, prefix in prefixes.items())
         if new and new_bytes > free_bytes:
             path, free = new[0], f"{_gb(max(0, free_bytes))} of {_gb(member.max_bytes)}"
             raise OSError(f"the new files have {_gb(new_bytes)}, and {free} are free (see --max-saved)")
+        if new and (length := sum(mark.size for mark in marks.values())) > _MAX_SPARSE_RATIO * member.max_bytes:
+            path = max(marks, key=lambda each: marks[each].size)
+            raise OSError(f"with their holes, the files have {_gb(length)} (see --max-saved)")
         for path in new:
             most = _FEW_OBJECTS if marks[path].size < _PACKED_BYTES else _MAX_JOB_OBJECTS // member.size
             # A file that is rewritten keeps its own object. In packs, its old versions would stay with the other files.

@@ -36,6 +36,8 @@ _SCAN_SHARE, _UPLOAD_SHARE, _LONGEST_REST_S = 0.02, 0.2, 15
 _DEFAULT_SHARE = 0.1
 _LOGS_EVERY_S = 30
 _WARN_AFTER_S = 90
+# The saver of a default backup starts when the first one is due.
+_WARN_OF_FIRST_S = 15
 _MISSES_BEFORE_PAUSE = 2
 # Two writes within one tick of the kernel's clock give a file the same time.
 _TICK_S = 0.01
@@ -111,12 +113,18 @@ class Saver:
             self.warn_of_obstacle()
         if not self.obstacle or not self._history.files:
             self._up_to_date_at = max(now, time.monotonic())
-        elif now - self._up_to_date_at >= _WARN_AFTER_S:
+        elif now - self._up_to_date_at >= (_WARN_OF_FIRST_S if self._lacks_default_backup() else _WARN_AFTER_S):
             self._up_to_date_at = now
             self.warn_of_obstacle()
 
     def warn_of_obstacle(self) -> None:
-        self._warn(f"the newest files are not saved for another attempt: {self.obstacle}")
+        if not self._lacks_default_backup():
+            return self._warn(f"the newest files are not saved for another attempt: {self.obstacle}")
+        advice = "; with --min-nodes, the program is paused for one" if self.obstacle == _CHANGING else ""
+        return self._warn(f"the job's files have no backup yet: {self.obstacle}{advice}")
+
+    def _lacks_default_backup(self) -> bool:
+        return bool(self._member.every_s) and not self.backup.listed.files
 
     def _meet(self, now: float, is_urgent: bool) -> list[dict[str, Any]]:
         # If the storage had nothing at all, the next attempt would ask for it again and again before it starts.

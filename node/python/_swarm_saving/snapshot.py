@@ -21,6 +21,7 @@ from typing import Callable
 
 from _swarm_saving.pause import MAX_PAUSE_S
 from _swarm_saving.places import Mark, Places
+from _swarm_saving.sparse import Pieces, pieces_of
 from _swarm_saving.writers import Writer
 
 SMALL_BYTES = 16 << 20
@@ -48,7 +49,10 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
         super().__init__()
         self.marks: dict[str, Mark] = {}
         self.links: dict[str, str] = {}
+        # Only of the files that have holes.
+        self.pieces: dict[str, Pieces] = {}
         self._places, self._failures = places, failures
+        self._copied_bytes = 0
         self._copies = self.enter_context(tempfile.TemporaryFile(dir=places.scratch))
         self._offsets: dict[str, int] = {}
         self._descriptors: dict[str, int] = {}
@@ -73,19 +77,34 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
                 self._errors[path] = error
                 del self._failures[path]
 
+    def data_bytes(self, path: str) -> int:
+        return sum(end - start for start, end in self._data_of(path))
+
+    def _data_of(self, path: str) -> Pieces:
+        return self.pieces.get(path, [(0, self.marks[path].size)])
+
+    def _blocks(self, path: str) -> Iterator[tuple[int, int]]:
+        """The number of bytes and the offset of each."""
+        for start, end in self._data_of(path):
+            for at in range(start, end, BLOCK_BYTES):
+                yield min(BLOCK_BYTES, end - at), at
+
     def _hold(self, path: str, writer: Writer, deadline: float) -> None:
         size = self.marks[path].size
         descriptor = self._descriptors[path] = self._open(path)
         self.callback(os.close, descriptor)
         is_appended = writer.flags & os.O_APPEND
-        if self._failures[path] > 1 or (writer.is_mapped and size <= _MAX_MAPPED_BYTES):
+        if size > SMALL_BYTES and (pieces := pieces_of(descriptor, size)) != [(0, size)]:
+            self.pieces[path] = pieces
+        if self._failures[path] > 1 or (writer.is_mapped and self.data_bytes(path) <= _MAX_MAPPED_BYTES):
             self._copy(path, deadline)
             # No time shows a write to mapped memory, so only a second reading does.
-            for at in range(0, size if writer.is_mapped else 0, BLOCK_BYTES):
-                count = min(BLOCK_BYTES, size - at)
+            for count, at in self._blocks(path) if writer.is_mapped else ():
                 if os.pread(descriptor, count, at) != os.pread(self._copies.fileno(), count, self._offsets[path] + at):
                     raise Changed(path)
-        elif size <= SMALL_BYTES and self._copies.tell() < _MAX_COPIED_BYTES and not is_appended:
+            if path in self.pieces and pieces_of(descriptor, size) != self.pieces[path]:
+                raise Changed(path)
+        elif size <= SMALL_BYTES and self._copied_bytes < _MAX_COPIED_BYTES and not is_appended:
             self._copy(path)
         elif is_appended or not (writer.flags & os.O_RDWR or writer.is_database):
             self._samples[path] = _samples(descriptor, size)
@@ -124,13 +143,14 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
             raise Changed(path) from error
 
     def _copy(self, path: str, deadline: float = math.inf) -> None:
-        size, offset = self.marks[path].size, self._copies.tell()
-        if size > SMALL_BYTES and offset + size > shutil.disk_usage(self._places.scratch).free * _MAX_DISK_SHARE:
+        size, offset = self.data_bytes(path), self._copies.seek(0, os.SEEK_END)
+        if size > SMALL_BYTES and self._copied_bytes + size > shutil.disk_usage(self._places.scratch).free * _MAX_DISK_SHARE:
             raise OSError(errno.ENOSPC, "it keeps changing, and the disk has no room for a copy")
-        for at in range(0, size, BLOCK_BYTES):
+        for count, at in self._blocks(path):
             if size > SMALL_BYTES and time.monotonic() > deadline:
                 raise OSError(errno.ETIME, "it keeps changing, and is too large to copy in a pause")
-            self._copies.write(os.pread(self._descriptors[path], min(BLOCK_BYTES, size - at), at))
+            self._copies.seek(offset + at)
+            self._copied_bytes += self._copies.write(os.pread(self._descriptors[path], count, at))
         self._copies.flush()
         self._offsets[path] = offset
 

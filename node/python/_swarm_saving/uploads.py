@@ -20,6 +20,7 @@ from _swarm_saving.index import Entry, Part, parts_of
 from _swarm_saving.member import Member
 from _swarm_saving.places import Mark
 from _swarm_saving.snapshot import BLOCK_BYTES, SMALL_BYTES, Read, Snapshot
+from _swarm_saving.sparse import without_holes
 from swarm import storage
 
 # The end of the key of an object with several files.
@@ -89,6 +90,8 @@ class Uploads:
         base = self._by_time.get((mark.size, mark.mtime_ns)) or self.entries.get(path)
         if base is None or "crc" not in base or path in snapshot.links or not self._is_stored(base):
             return nothing
+        if path in snapshot.pieces or "pieces" in base:
+            return nothing
         if mark.size != base["size"] and mark.size <= max(base["size"], _WHOLE_BYTES):
             return nothing
         parts, size = list(parts_of(base)), base["size"]
@@ -114,11 +117,14 @@ class Uploads:
             parts, crc = prefix.parts, prefix.crc
             if prefix.size < mark.size or not parts:
                 with snapshot.reading(path) as read:
-                    rest = _Rest(read, prefix, mark.size)
+                    data = without_holes(read, snapshot.pieces[path]) if path in snapshot.pieces else read
+                    rest = _Rest(data, prefix, snapshot.data_bytes(path))
                     is_packed = may_pack and mark.size <= SMALL_BYTES
                     part = self._add_to_pack(rest.read()) if is_packed else self.put_object(rest)
                 parts, crc = [*parts, part], rest.crc
-            is_whole = len(parts) == 1 and not parts[0][0].endswith(PACK)
+            if path in snapshot.pieces:
+                entry["pieces"] = snapshot.pieces[path]
+            is_whole = len(parts) == 1 and not parts[0][0].endswith(PACK) and "pieces" not in entry
             entry.update(
                 {"key": parts[0][0]} if is_whole else {"parts": parts}, size=mark.size, mode=mark.mode & 0o777, crc=crc
             )

@@ -128,6 +128,17 @@ for _ in range(10**6):
     for file in files: os.write(file, b"x"); sum(range(5000))
 `)
 
+test('the log says soon that files which never rest have no default backup', async (t) => {
+  const program = `
+one = Member("one", every_s=60)
+scan, count = one._places.scan, iter(range(10**6))
+one._places.scan = lambda: (one.write("state", "x" * next(count)), scan())[1]
+for _ in range(8): one.after(2.5)
+print(one.names(), *one.problems)`
+  const [line = ''] = await run(t, program)
+  t.regex(line, /^\[\] the job's files have no backup yet: they keep changing; with --min-nodes/)
+})
+
 test('files that never rest are saved at one moment, and their writer goes on', async (t) => {
   const program = `
 one = Member("one")

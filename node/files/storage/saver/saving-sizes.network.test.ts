@@ -1,5 +1,5 @@
 /** Backups of large files and of many, and of more than fits. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { scratch } from '../../data/_sets.ts'
@@ -78,6 +78,46 @@ one.rest()`
   )
   t.true(read('rows') === `${'x'.repeat(17 << 20)}end\n`)
 })
+
+const MIB = 1 << 20
+/** The size of a file, and where it has data. */
+const SPARSE: Record<string, [number, number[]]> = {
+  'between holes': [300 * MIB, [5 * MIB - 2, 5 * MIB + 9000, 200 * MIB]],
+  'at both ends': [40 * MIB, [0, 40 * MIB - 4]],
+  nowhere: [40 * MIB, []]
+}
+
+for (const [title, [size, offsets]] of Object.entries(SPARSE))
+  test(`the holes of a mapped file with data ${title} take no room in a backup, a restart or a result`, async (t) => {
+    const maxBytes = 39 * MIB
+    const [member] = await openGang(t, ['a'], { maxBytes })
+    const program = `
+import filecmp, mmap
+one = Member("one", max_bytes=${maxBytes}, every_s=60)
+with one.open("data.mdb", "w+", "") as file:
+    file.truncate(${size})
+    memory = mmap.mmap(file.fileno(), 0)
+def write(text):
+    for at in ${JSON.stringify(offsets)}: memory[at : at + 4] = text
+write(b"kept")
+put = storage.put
+storage.put = lambda *args: (write(b"late"), put(*args))
+one.rest()
+write(b"kept")
+restored = Member("two", attempt=2).places["work"] + "/data.mdb"
+print(filecmp.cmp(file.name, restored, shallow=False), os.stat(restored).st_blocks * 512 < 20 << 20)`
+    t.deepEqual(await runOn(t, member!, program), ['True True'])
+    const parent = await scratch(t)
+    const provider = { peer: 'p', name: 'p' }
+    const unpack = async (limit: number) =>
+      await member!.disk.withStore(JOB, async (store) => await unpackBackup(store, provider, parent, limit))
+    t.like(await unpack(size / 10), { missing: true })
+    const file = join((await unpack(maxBytes))!.folder, 'data.mdb')
+    const expected = Buffer.alloc(size)
+    for (const at of offsets) expected.write('kept', at)
+    t.true(readFileSync(file).equals(expected))
+    t.true(statSync(file).blocks * 512 < MIB)
+  })
 
 for (const name of ['model.pt', 'vectors.dat', 'data/set.tar'])
   test(`the last backup stays whole while the next ${name} does not fit`, async (t) => {

@@ -5,7 +5,7 @@
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { restartsOf } from '../../../../protocol/requester/losses.ts'
-import { type BackupObjects, totalBytes, writeSavedFiles } from '../../../files/storage/backup-list.ts'
+import { type BackupObjects, checkedBytes, writeSavedFiles } from '../../../files/storage/backup-list.ts'
 import { pause } from '../../../core/waiting.ts'
 import { isTransient } from '../../../files/transfer/errors.ts'
 import { withBackup } from '../../../files/storage/remote-backup.ts'
@@ -126,8 +126,7 @@ export class Reconciler {
     const unpack = async (objects: BackupObjects): Promise<Recovery> => {
       const backup = await readWorkerBackup(objects, job.attempt, worker, folders)
       const lost = directoriesOf(backup.missing)
-      const sizeBytes = totalBytes(objects, backup.files.values())
-      if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
+      const sizeBytes = checkedBytes(objects, [...backup.files.values()], maxBytes)
       const missing = backup.files.size === 0
       const fill = async (partial: string): Promise<unknown> => await writeSavedFiles(objects, backup.files, partial)
       const name = outputFolderName(worker, [worker, ...record.unpacked])
