@@ -51,7 +51,7 @@ test(`${NEEDS} a Ray job grows, returns a worker with its files, takes it again,
   const args = stage.program(PROGRAM, flags, { ray: true })
   const growing = stage.start(requester, args)
   await growing.waitFor('stdout', /counter 7 workers 1/)
-  await growing.waitFor('stdout', /its files are now in the lead's result/)
+  await growing.waitFor('stderr', /its files are now in the lead's result/)
   const grown = await growing.ended
   t.is(grown.code, 0, grown.stdout + grown.stderr)
   const output = args[args.indexOf('--output') + 1] ?? ''

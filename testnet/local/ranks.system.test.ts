@@ -103,8 +103,9 @@ it(`${NEEDS} every provider runs a rank; ranks reach each other by name, and the
   const { output, run } = await perNode('')
   const { code, stdout, stderr } = await run.ended
   t.is(code, 0, stderr)
-  const lines = [...stdout.matchAll(/^\[(\S+)\] +met as (\d) of 2 with 2 only-theirs$/gm)]
-  t.is(lines.length, 2, stdout)
+  t.is(stdout.match(/^met as \d of 2 with 2 only-theirs$/gm)?.length, 2, stdout)
+  const log = (await stage.swarm(stage.requester, 'logs', /j-[0-9a-f]{16}/.exec(stderr)![0])).stdout
+  const lines = [...log.matchAll(/^\[(\S+)\] +met as (\d) of 2 with 2 only-theirs$/gm)]
   for (const [, provider = '', rank = ''] of lines) t.is(readFileSync(join(output, provider, 'rank.txt'), 'utf8'), rank)
   t.deepEqual(lines.map(([, , rank]) => rank).sort(), ['0', '1'])
   t.regex(readFileSync(join(output, 'log.txt'), 'utf8'), /^\(rank 0, ip=100\.64\.0\.1\) met as 0/m)

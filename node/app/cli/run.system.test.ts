@@ -17,16 +17,15 @@ function placeApart(t: ExecutionContext): ReturnType<typeof makePlace> {
   return { ...place, env: { ...place.env, SWARM_IN_PLACE: 'false' } }
 }
 
-test('stderr has numbered steps, stdout has the log labelled by provider, and the exit code is 0', async (t) => {
+test('a log of both streams has numbered steps and lines labelled by provider, and the exit code is 0', async (t) => {
   const place = placeApart(t)
   const node = await serveDouble(t, place.dataDir)
   node.onSubmit = () => play(node, outcome({}), LOG)
-  const { code, stdout, stderr } = await swarm(['run', '--nodes', '2', '--', 'python', 'train.py'], {
-    cwd: place.workDir,
-    env: place.env
-  })
+  const within = ['sh', '-c', '"$@" >&2', 'sh']
+  const args = ['run', '--nodes', '2', '--', 'python', 'train.py']
+  const { code, stdout, stderr } = await start(args, { cwd: place.workDir, env: place.env, within }).ended
   t.is(code, 0, stderr)
-  t.deepEqual(stdout.trimEnd().split('\n'), [
+  t.deepEqual(stderr.match(/^\[[a-z]+\].*/gm), [
     '[bob]   starting',
     '[alice] (Worker pid=12) epoch 1',
     '[bob]   (Worker pid=13) epoch 1',
@@ -51,15 +50,15 @@ test("a script's pipe gets the bytes of a program on one provider, and its stder
   t.like(node.calls.findLast(([name]) => name === 'submit')?.[1], { marksStderr: true })
 })
 
-test("a script's pipe gets no names from a job on several providers", async (t) => {
-  const place = placeApart(t)
-  const node = await serveDouble(t, place.dataDir)
-  node.onSubmit = () => play(node, outcome({}), '1,2\n3,4\n')
-  const within = ['sh', '-c', '"$@" | cat', 'sh']
-  const { ended } = start(['run', '--nodes', '2', '--', 'predict'], { cwd: place.workDir, env: place.env, within })
-  const { stdout, stderr } = await ended
-  t.is(stdout, '1,2\n3,4\n', stderr)
-})
+for (const [kind, within] of Object.entries({ pipe: ['sh', '-c', '"$@" | cat', 'sh'], socket: ['env'] }))
+  test(`a script's ${kind} gets no names from a job on several providers`, async (t) => {
+    const place = placeApart(t)
+    const node = await serveDouble(t, place.dataDir)
+    node.onSubmit = () => play(node, outcome({}), '1,2\n3,4\n')
+    const { ended } = start(['run', '--nodes', '2', '--', 'predict'], { cwd: place.workDir, env: place.env, within })
+    const { stdout, stderr } = await ended
+    t.is(stdout, '1,2\n3,4\n', stderr)
+  })
 
 test('steps of which the command has not heard when the job ends are shown all the same', async (t) => {
   const place = placeApart(t)

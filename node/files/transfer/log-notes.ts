@@ -6,6 +6,7 @@ export const NOTE = 'swarm: '
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
 export const VOLUME_NOTE = `${NOTE}volume `
 export const IDLE_NOTE = `${NOTE}idle GPUs: `
+export const SCALING_NOTE = `${NOTE}autoscaling: `
 export const INPUT_NOTE = `${NOTE}standard input: `
 export const DIFFERENCE_NOTE = `${NOTE}the run differs from a local one: `
 export const HUB_NOTE = `${NOTE}model hub: `

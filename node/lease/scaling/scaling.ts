@@ -10,6 +10,7 @@ import { pause } from '../../core/waiting.ts'
 import type { MeshAgent } from '../../files/job-api/mesh-agent.ts'
 import { JobApiRefusal, jsonOf, queryOf, reply } from '../../files/job-api/route.ts'
 import type { JobApiServer } from '../../files/job-api/server.ts'
+import { SCALING_NOTE } from '../../files/transfer/log-notes.ts'
 import { outputFolderName } from '../../files/transfer/output-folder.ts'
 import { receiveFiles, sendFiles, type WorkerFilesOptions } from './files.ts'
 
@@ -123,11 +124,14 @@ export class LeaseScaling {
       signal.throwIfAborted()
       if (typeof path === 'string') {
         onDrained(member.peer)
-        if (path !== '') await program.say(`swarm: ${name} is idle; its files are now in the lead's result, in ${path}`)
+        if (path !== '')
+          await program.say(`${SCALING_NOTE}${name} is idle; its files are now in the lead's result, in ${path}`)
         return
       }
       if (afterMs === 0)
-        await program.say(`swarm: ${name} runs no more tasks, but stays in the job to keep its files: ${path.message}`)
+        await program.say(
+          `${SCALING_NOTE}${name} runs no more tasks, but stays in the job to keep its files: ${path.message}`
+        )
     }
   }
 

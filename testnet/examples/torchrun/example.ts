@@ -31,8 +31,7 @@ export const example: Example = {
         const last = loss.at(-1) ?? 0
         expect('the loss fell', last < first * 0.7, `from ${first} to ${last}`)
         expect('the model was downloaded from rank 0', find('model.pt').length === 1)
-        const providers = new Set([...stdout.matchAll(/^\[(.+?)\] +rank \d of 2/gm)].map(([, provider]) => provider))
-        expect('each rank’s lines begin with its provider', providers.size === 2, [...providers].join(', '))
+        expect('stdout has the lines of both ranks', new Set(stdout.match(/^rank \d of 2/gm)).size === 2, stdout)
       }
     }
   ]

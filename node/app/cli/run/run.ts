@@ -132,9 +132,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     const fields = options.completeFields?.(amended) ?? amended
     return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
   })
-  const isOneProgram = options.hasOwnProgram !== true && !maySpanNodes(draft.body.needs)
-  const isPiped =
-    options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept(isOneProgram)
+  const isPiped = options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept(options)
   const programErr = isPiped ? output.err : options.stderr
   const marks = programErr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const input =
@@ -280,13 +278,13 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
 
 /**
  * Whether stdout goes elsewhere than stderr, as in `> scores.csv`. It then gets what the local command would print. A
- * socket, as of a service manager, takes the output of several providers as a log, which needs their names.
+ * socket, as of a service manager, takes the output of Swarm's own program as a log.
  */
-function isStdoutKept(isOneProgram: boolean): boolean {
+function isStdoutKept({ hasOwnProgram }: SubmitOptions): boolean {
   const out = fstatSync(1, { bigint: true })
   const err = fstatSync(2, { bigint: true })
   if (isatty(1) || (out.dev === err.dev && out.ino === err.ino)) return false
-  return isOneProgram || !out.isSocket() || isatty(2)
+  return hasOwnProgram !== true || !out.isSocket() || isatty(2)
 }
 
 /**

@@ -7,7 +7,8 @@ test("the program's bytes are printed without notes and ranks, however the log i
   const own = ['{"a": 1}\r\n', 'swarm: said by the program\n', '\n', `\xff\0${'x'.repeat(20_000)}`]
   // It comes in the middle of the first line.
   const late = 'swarm: saving checkpoints: rows.csv is not saved\n'
-  const lines = ['swarm: restored\n', `{"a"${late}`, ': 1}\r\n', ...own.slice(1)]
+  const scaled = 'swarm: autoscaling: ben is idle\n'
+  const lines = ['swarm: restored\n', `{"a"${late}`, ': 1}\r\n', scaled, ...own.slice(1)]
   for (const prefix of ['', '(rank 0, ip=100.64.0.1) '])
     for (const size of [1, 7, 1000]) {
       const log = Buffer.from(lines.map((line) => prefix + line).join(''), 'latin1')
@@ -18,7 +19,7 @@ test("the program's bytes are printed without notes and ranks, however the log i
       const printer = programOutput(sink(0), sink(1), prefix !== '')
       for (let at = 0; at < log.length; at += size) printer.write(log.subarray(at, at + size))
       printer.end()
-      t.deepEqual(printed, [own.join(''), `swarm: restored\n${late}`])
+      t.deepEqual(printed, [own.join(''), `swarm: restored\n${late}${scaled}`])
     }
 })
 

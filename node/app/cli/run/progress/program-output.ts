@@ -14,6 +14,7 @@ import {
   INPUT_NOTE,
   NOTE,
   SAVING_NOTE,
+  SCALING_NOTE,
   VOLUME_NOTE
 } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../../terminal/output.ts'
@@ -22,7 +23,16 @@ import { type LogPrinter, RANK_PREFIX } from '../../../job-text/labels.ts'
 /** This much of an unfinished line stays buffered, since a provider's note may start in it. No note is longer. */
 const MAX_NOTE_BYTES = 8 * 1024
 /** The prefixes of the provider notes that can appear after the program's output has begun. */
-const LATER_NOTES = [SAVING_NOTE, HUB_NOTE, VOLUME_NOTE, DEBUGGER_NOTE, IDLE_NOTE, INPUT_NOTE, DIFFERENCE_NOTE]
+const LATER_NOTES = [
+  SAVING_NOTE,
+  SCALING_NOTE,
+  HUB_NOTE,
+  VOLUME_NOTE,
+  DEBUGGER_NOTE,
+  IDLE_NOTE,
+  INPUT_NOTE,
+  DIFFERENCE_NOTE
+]
 
 /**
  * @param notes receives the provider's notes
