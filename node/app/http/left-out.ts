@@ -38,7 +38,7 @@ export async function submitJob(
 ): Promise<SubmittedJob & { output: string }> {
   const source = 'dir' in request.source ? request.source.dir : request.source.archive
   if (source !== '') checkGranted(source)
-  const excluded = [...notes, ...(await excludedFileNotes(node, request))]
+  const imageNotes = await excludedImageNotes(request)
   const warnings = await imageWarnings([request])
   // `prices` caps what the job pays. An empty list pins the prices that the first provider search finds, which the user
   // is present to see.
@@ -47,6 +47,8 @@ export async function submitJob(
   const submitted = await (reserveOutput === true && !request.dryRun
     ? withUniqueFolder(request.output, submit)
     : submit(request.output))
+  const dataNotes = request.data === undefined ? [] : await node.data.leftOut(request.data, true)
+  const excluded = [...notes, ...dataNotes, ...imageNotes]
   return {
     ...submitted,
     archive: { ...withWarnings(submitted.archive, warnings), leftOut: [...submitted.archive.leftOut, ...excluded] }
@@ -79,7 +81,11 @@ export async function beginWorkload<Asked extends Workload, View extends UploadN
   const results =
     'output' in request && typeof request.output === 'string' ? resultPaths(request.output, stepsOf(request)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(request))
-    excluded.push(...(await excludedFileNotes(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
+    excluded.push(
+      ...(job.data === undefined ? [] : await node.data.leftOut(job.data)),
+      ...(await excludedImageNotes(job)),
+      ...(await leftOutOfInputs(inputs, { from, results }))
+    )
   const warnings = await imageWarnings(partsOf(request).map(({ job }) => job))
   const view = withWarnings(await workloads.begin(request), warnings)
   return excluded.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...excluded])] }
@@ -93,12 +99,11 @@ function partsOf(request: Workload): ReadonlyArray<{ job: UploadSources; map?: I
   return 'job' in request ? [{ job: request.job, map: request }] : request.steps
 }
 
-async function excludedFileNotes(node: SwarmNode, { data = [], image = '' }: UploadSources): Promise<string[]> {
-  const notes = data.length === 0 ? [] : await node.data.leftOut(data)
-  if (!isAbsolute(image)) return notes
+async function excludedImageNotes({ image = '' }: UploadSources): Promise<string[]> {
+  if (!isAbsolute(image)) return []
   checkGranted(image)
   const { leftOutOfImage } = await import('../../files/images/file/build.ts')
-  return [...notes, ...(await leftOutOfImage(image)).map((note) => `of the image: ${note}`)]
+  return (await leftOutOfImage(image)).map((note) => `of the image: ${note}`)
 }
 
 async function imageWarnings(jobs: readonly UploadSources[]): Promise<string[]> {

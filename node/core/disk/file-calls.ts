@@ -57,24 +57,34 @@ export function pacer(nowMs = (): number => performance.now()): () => Promise<vo
   return () => (nowMs() - yieldedAtMs > SLICE_MS ? pause() : undefined)
 }
 
-/**
- * Returns a `FileCall` for one batch of short calls on one disk. It blocks until the time budget runs out, then uses
- * the thread pool.
- */
-export function createAdaptiveFileCall(nowMs = (): number => performance.now()): FileCall {
+/** Runs `blocking` while the disk is fast, and otherwise `pooled`, which does the same without blocking. */
+export type AdaptiveRun = <T>(blocking: () => T, pooled: () => Promise<T>) => Promise<T>
+
+/** Returns an `AdaptiveRun` for one batch of short work on one disk. It blocks until the time budget runs out. */
+export function createAdaptiveRun(nowMs = (): number => performance.now()): AdaptiveRun {
   let creditMs = MAX_CREDIT_MS
   const pause = pacer(nowMs)
-  return async (name, ...args) => {
+  return async (blocking, pooled) => {
     creditMs = Math.min(MAX_CREDIT_MS, creditMs + CREDIT_PER_CALL_MS)
     const pausing = creditMs > 0 ? pause() : undefined
     if (pausing !== undefined) await pausing
     // Other calls may have used up the credit during the pause.
-    if (creditMs <= 0) return await pooledCall(name, ...args)
+    if (creditMs <= 0) return await pooled()
     const startMs = nowMs()
     try {
-      return Reflect.apply(fs[`${name}Sync`], fs, args) as never
+      return blocking()
     } finally {
       creditMs -= nowMs() - startMs
     }
   }
+}
+
+/** Returns a `FileCall` that makes each call with one `AdaptiveRun`. */
+export function createAdaptiveFileCall(nowMs?: () => number): FileCall {
+  const run = createAdaptiveRun(nowMs)
+  return (name, ...args) =>
+    run(
+      () => Reflect.apply(fs[`${name}Sync`], fs, args) as never,
+      () => pooledCall(name, ...args)
+    )
 }

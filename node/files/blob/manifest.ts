@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { wire } from '../../../proto/wire.ts'
-import { pathProblem, targetProblem } from '../archive/names.ts'
+import { parentOf, pathProblem, targetProblem } from '../archive/names.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { omitUndefined } from '../../core/given.ts'
 
@@ -191,27 +191,19 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
       if (!isDigestValid || length < 1 || length > MAX_CHUNK_BYTES)
         throw invalidManifestError(`a chunk of '${path}' is not valid`)
       const index = chunks.length
-      chunks.push({ index, sha256: Buffer.from(sha256).toString('hex'), length, file: files.length, at })
+      chunks.push({ index, sha256: hexOf(sha256), length, file: files.length, at })
       at += length
     }
     if (at !== sizeBytes) throw invalidManifestError(`'${path}' has ${sizeBytes} bytes, but its chunks have ${at}`)
-    const digestField = hasFileDigest ? { sha256: Buffer.from(fileDigest).toString('hex') } : {}
-    files.push({
-      path,
-      sizeBytes,
-      firstChunk,
-      chunkCount: fileChunks.length,
-      ...digestField,
-      ...attributesOf(mtimeUs, mode),
-      ...(isObject && { object: { store, etag } })
-    })
+    const file: ManifestFile = { path, sizeBytes, firstChunk, chunkCount: fileChunks.length }
+    if (hasFileDigest) file.sha256 = hexOf(fileDigest)
+    if (isObject) file.object = { store, etag }
+    files.push(withAttributes(file, mtimeUs, mode))
   }
   if (chunks.length > MAX_CHUNKS) throw invalidManifestError('it has too many chunks')
-  const entries = decoded.entries.map(({ path, target, mtimeUs, mode }) => ({
-    path,
-    ...(target !== '' && { target }),
-    ...attributesOf(mtimeUs, mode)
-  }))
+  const entries = decoded.entries.map(({ path, target, mtimeUs, mode }) =>
+    withAttributes<ManifestEntry>({ path, ...(target !== '' && { target }) }, mtimeUs, mode)
+  )
   checkPaths(files, entries)
   const sizeBytes = files.reduce((total, file) => total + file.sizeBytes, 0)
   if (sizeBytes !== decoded.sizeBytes)
@@ -228,15 +220,41 @@ export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest
   }
 }
 
+/** What a manifest without a hub or a store needs to be restored, in a fifth of its memory. */
+export type PackedManifest = Pick<Manifest, 'digest' | 'bytes' | 'name' | 'sizeBytes'>
+
+/** Decodes the manifest only once its files are read, which a provider that has them never causes. */
+export function lazyManifest(packed: PackedManifest): Manifest {
+  let decoded: Manifest | undefined
+  const whole = (): Manifest => (decoded ??= decodeBlobManifest(packed.bytes))
+  return {
+    ...packed,
+    get files() {
+      return whole().files
+    },
+    get chunks() {
+      return whole().chunks
+    },
+    get entries() {
+      return whole().entries ?? []
+    }
+  }
+}
+
 /** A time for `utimes`. The nearest float often lies in the microsecond before, and would be read back as that. */
 export function secondsOf(mtimeUs: number): number {
   const seconds = mtimeUs / 1e6
   return (seconds % 1) * 1e6 < mtimeUs % 1e6 ? (mtimeUs + 0.5) / 1e6 : seconds
 }
 
-function attributesOf(mtimeUs: number, mode: number): Attributes {
-  const isTime = mtimeUs > 0 && Number.isSafeInteger(mtimeUs)
-  return { ...(isTime && { mtimeUs }), ...(mode !== 0 && { mode: mode & 0o777 }) }
+function withAttributes<Entry extends Attributes>(entry: Entry, mtimeUs: number, mode: number): Entry {
+  if (mtimeUs > 0 && Number.isSafeInteger(mtimeUs)) entry.mtimeUs = mtimeUs
+  if (mode !== 0) entry.mode = mode & 0o777
+  return entry
+}
+
+function hexOf(digest: Uint8Array): Digest {
+  return (Buffer.isBuffer(digest) ? digest : Buffer.from(digest)).toString('hex')
 }
 
 /** Derives the fixed-size chunks of a file that has no chunk digests. Throws `manifest`. */
@@ -314,8 +332,8 @@ interface DecodedManifest {
 
 function decode(bytes: Uint8Array): DecodedManifest {
   try {
-    const options = { defaults: true, longs: Number }
-    return wire.BlobManifest.toObject(wire.BlobManifest.decode(bytes), options) as DecodedManifest
+    // An absent field reads as its default. The reader of a `Buffer` decodes names much faster.
+    return wire.BlobManifest.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)) as DecodedManifest
   } catch (cause) {
     throw invalidManifestError('it is not a protobuf message', cause)
   }
@@ -342,7 +360,8 @@ function checkPaths(files: readonly ManifestFile[], entries: readonly ManifestEn
   }
   const folders = new Set<string>()
   for (const path of [...paths, ...entries.map(({ path, target }) => (target === undefined ? `${path}/` : path))]) {
-    for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1)) folders.add(path.slice(0, end))
+    for (let folder = parentOf(path); folder !== '' && !folders.has(folder); folder = parentOf(folder))
+      folders.add(folder)
     if (folders.size > MAX_FOLDERS) throw invalidManifestError(`it has more than ${MAX_FOLDERS} directories`)
   }
   for (const folder of folders)

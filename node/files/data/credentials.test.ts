@@ -2,7 +2,7 @@ import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { selectEntries } from '../archive/select.ts'
-import { scratch, writeSet } from './_sets.ts'
+import { library, scratch, writeSet } from './_sets.ts'
 import { leftOutOfSet, scan } from './scan.ts'
 
 const KEY = '-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n'
@@ -70,6 +70,16 @@ test('a Git config stays out of a data set if a remote has a token in place of a
   const paths = (await scan(dir)).map(({ path }) => path)
   t.deepEqual(paths, ['named/.git/config'])
   t.is((await leftOutOfSet(dir)).length, 2)
+})
+
+test('hashing a data set names the credential files that it leaves out', async (t) => {
+  const dir = await writeSet(await scratch(t), { 'a.csv': '1', '.env': 'x', 'sub/.netrc': 'x' })
+  const sets = await library(t)
+  await sets.hash(dir)
+  t.deepEqual(
+    sets.leftOutOf(dir)?.map((note) => note.split(':')[0]),
+    ['.env', 'sub/.netrc']
+  )
 })
 
 test('links do not hide credential files in a data set; named ones and results of jobs are whole', async (t) => {

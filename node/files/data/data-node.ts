@@ -45,8 +45,11 @@ export interface DataNode {
   /** Copies a pinned dataset into `dir` if it is small, and returns its `copy`. */
   copyFiles(set: RequestedData & { listing: Digest }, dir: string): Promise<string | undefined>
   readonly resultPins: Pick<ResultPins, 'reserve' | 'reserved' | 'once'>
-  /** One message for each credential file that is excluded from these datasets. */
-  leftOut(sets: readonly RequestedData[]): Promise<string[]>
+  /**
+   * One message for each credential file that is excluded from these datasets.
+   * @param areSubmitted whether a job has just got them, which saves listing them again
+   */
+  leftOut(sets: readonly RequestedData[], areSubmitted?: boolean): Promise<string[]>
   /** Resolves a model address to its current commit. Rejects with `ModelError`. */
   pin(address: string, requestContext: ModelRequestContext): Promise<string>
   /** The commit that a branch or tag names now. Undefined if the hub does not say. */
@@ -108,7 +111,7 @@ export function createDataNode(
       return await withDatasetName(name, datasetCopies.add(set, dir))
     },
     resultPins,
-    leftOut: async (sets) => await exclusionNotes(library, sets),
+    leftOut: async (sets, areSubmitted = false) => await exclusionNotes(library, sets, areSubmitted),
     pin: async (address, requestContext) => (await models.list(address, requestContext)).address,
     commitOf: async (repository, revision) => await models.commitOf(repository, revision),
     describe: async (address, hub) => await models.describe(address, undefined, hub),
@@ -136,11 +139,18 @@ export function createDataNode(
   }
 }
 
-async function exclusionNotes(library: DataLibrary, data: readonly RequestedData[]): Promise<string[]> {
+async function exclusionNotes(
+  library: DataLibrary,
+  data: readonly RequestedData[],
+  areSubmitted: boolean
+): Promise<string[]> {
   const notes: string[] = []
-  for (const { name, except, path = library.names().find((dataset) => dataset.name === name)?.path } of data)
-    if (path !== undefined && isLocalDataPath(path))
-      for (const note of await leftOutOfSet(path, except)) notes.push(`of the dataset ${name} (${path}): ${note}`)
+  for (const { name, except, path = library.names().find((dataset) => dataset.name === name)?.path } of data) {
+    if (path === undefined || !isLocalDataPath(path)) continue
+    const known = areSubmitted && except === undefined ? library.leftOutOf(path) : undefined
+    for (const note of known ?? (await leftOutOfSet(path, except)))
+      notes.push(`of the dataset ${name} (${path}): ${note}`)
+  }
   return notes
 }
 

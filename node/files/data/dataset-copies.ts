@@ -52,8 +52,8 @@ export class DatasetCopies {
 
   /** Returns the path of the new copy. Undefined if the dataset is large or is being edited, or the disk is full. */
   async add(set: InPlaceSet, dir: string): Promise<string | undefined> {
-    const { digest, bytes, sizeBytes, files, chunks } = set.sealed
-    if (sizeBytes > MAX_COPY_BYTES || files.length > MAX_COPY_FILES) return undefined
+    if (set.sealed.sizeBytes > MAX_COPY_BYTES || set.files.length > MAX_COPY_FILES) return undefined
+    const { digest, bytes, chunks } = set.sealed
     const { freeMib, totalMib } = await diskSpace(this.#dataDir)
     if (totalMib > 0 && freeMib < MIN_FREE_MIB) return undefined
     try {

@@ -2,15 +2,19 @@
  * Serves a dataset from the requester's disk. A job's members read it chunk by chunk from the original files, and
  * nothing is copied.
  */
-import { constants } from 'node:fs'
+import { hash } from 'node:crypto'
+import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs'
+import { createAdaptiveRun } from '../../core/disk/file-calls.ts'
 import { Bitfield } from '../blob/bitfield.ts'
 import { hashChunks } from '../blob/chunker.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
-import { OpenFile, readExactly, sha256 } from '../blob/file-io.ts'
+import { isSmall, OpenFile, readExactly, sha256, sha256Sync } from '../blob/file-io.ts'
 import type { Chunk, Manifest } from '../blob/manifest.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { type FileStamp, type FoundFile, sameStamp, stampOf } from './scan.ts'
+
+const adaptiveRun = createAdaptiveRun()
 
 /** The location of a dataset file on disk. */
 export interface PlacedFile extends Pick<FoundFile, 'isLocal'> {
@@ -37,7 +41,7 @@ export class InPlaceSet implements ServedBlob {
   /** The dataset's manifest. */
   readonly sealed: Manifest
   onChanged: (file: string) => void = () => {}
-  #have: Bitfield
+  #have: Bitfield | undefined
   #changedFiles = new Set<string>()
   #forgetDigests: (file: string) => Promise<void>
 
@@ -55,7 +59,6 @@ export class InPlaceSet implements ServedBlob {
     this.#forgetDigests = forgetDigests
     this.files = files
     this.sealed = manifest
-    this.#have = Bitfield.full(manifest.chunks.length)
   }
 
   async manifest(): Promise<Manifest> {
@@ -63,7 +66,7 @@ export class InPlaceSet implements ServedBlob {
   }
 
   bitfield(): Bitfield {
-    return this.#have
+    return (this.#have ??= Bitfield.full(this.sealed.chunks.length))
   }
 
   async read(index: number): Promise<Uint8Array | undefined> {
@@ -96,6 +99,11 @@ export async function hashFile(
   chunkBytes: number,
   onChunk?: (bytes: Uint8Array) => void
 ): Promise<Uint8Array> {
+  const whole = await readSmall({ file, isLocal }, 0, stamp.sizeBytes, stamp)
+  if (whole !== undefined) {
+    onChunk?.(whole)
+    return hash('sha256', whole, 'buffer')
+  }
   await using handle = await openFile(file, isLocal)
   const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes, 0, onChunk)
   if (digests === undefined || !sameStamp(stampOf(await handle.stat()), stamp)) throw changedError(file)
@@ -107,6 +115,8 @@ export async function hashFile(
  * @throws BlobError changed; DataError unreadable
  */
 async function readChunk({ file, start = 0, hashedAs, isLocal }: PlacedFile, chunk: Chunk): Promise<Uint8Array> {
+  const small = await readSmall({ file, isLocal }, start + chunk.at, chunk.length)
+  if (small !== undefined && sha256Sync(small) === chunk.sha256) return small
   try {
     await using handle = await openFile(file, isLocal)
     const bytes = await readExactly(handle, start + chunk.at, chunk.length)
@@ -118,6 +128,31 @@ async function readChunk({ file, start = 0, hashedAs, isLocal }: PlacedFile, chu
     if (!(error instanceof DataError) || error.code !== DataErrorCode.changed) throw error
     throw new BlobError(BlobErrorCode.changed, error.message, { cause: error })
   }
+}
+
+/**
+ * Reads a few bytes of a local file in one step, which halves the cost of a small file. Undefined if that does not
+ * apply or fails, so that the usual way finds out why.
+ * @param stamp what the file must still have afterwards
+ */
+function readSmall(
+  { file, isLocal }: PlacedFile,
+  at: number,
+  length: number,
+  stamp?: FileStamp
+): Promise<Uint8Array | undefined> | undefined {
+  if (isLocal !== true || length === 0 || !isSmall(length)) return undefined
+  const read = (): Uint8Array | undefined => {
+    const fd = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK)
+    try {
+      const bytes = Buffer.allocUnsafe(length)
+      if (readSync(fd, bytes, 0, length, at) !== length) return undefined
+      return stamp === undefined || sameStamp(stampOf(fstatSync(fd, { bigint: true })), stamp) ? bytes : undefined
+    } finally {
+      closeSync(fd)
+    }
+  }
+  return adaptiveRun(read, async () => undefined).catch(() => undefined)
 }
 
 async function openFile(file: string, isLocal = false): Promise<OpenFile> {

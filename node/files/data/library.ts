@@ -16,6 +16,8 @@ import { isSmall } from '../blob/file-io.ts'
 import {
   chunkBytesFor,
   fixedChunker,
+  lazyManifest,
+  type PackedManifest,
   type Manifest,
   type ManifestChunk,
   type ManifestFile,
@@ -51,7 +53,7 @@ export interface NamedData {
 interface HashedTree {
   /** See `stampOfTree`. */
   stamp: string
-  manifest: Uint8Array
+  manifest: PackedManifest
   findings: Finding[]
 }
 
@@ -65,6 +67,9 @@ export class DataLibrary {
   #names = new Map<string, NamedData>()
   /** Of the sets that were hashed last, by `keyOf`. */
   readonly #findings = new RecentMap<string, Finding[]>(MAX_RECENT_SETS)
+
+  /** The warnings of the latest scan, by root. */
+  readonly #leftOut = new RecentMap<string, string[]>(MAX_RECENT_SETS)
 
   /** The latest datasets of many files, by root. While one is unchanged, its files need not be looked up one by one. */
   readonly #largeTrees = new RecentMap<string, HashedTree>(MAX_LARGE_TREES)
@@ -158,11 +163,12 @@ export class DataLibrary {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
       throw new DataError(DataErrorCode.missing, `the path is longer than ${MAX_ROOT_BYTES} bytes: use a shorter one`)
     const tree = await scanTree(root, false, isResult, except)
+    this.#leftOut.set(root, tree.leftOut)
     if (tree.files.length < MIN_LARGE_TREE_FILES) return await this.#hashTree(root, tree)
     const stamp = stampOfTree(tree)
     const known = this.#largeTrees.get(root)
     if (known?.stamp === stamp) {
-      const manifest = decodeBlobManifest(known.manifest)
+      const manifest = lazyManifest(known.manifest)
       this.#findings.set(keyOf(root, manifest.digest), known.findings)
       return this.#inPlace(
         root,
@@ -171,9 +177,15 @@ export class DataLibrary {
       )
     }
     const set = await this.#hashTree(root, tree)
-    const findings = this.#findings.get(keyOf(root, set.sealed.digest))!
-    this.#largeTrees.set(root, { stamp, manifest: set.sealed.bytes, findings })
+    const { digest, bytes, name, sizeBytes } = set.sealed
+    const findings = this.#findings.get(keyOf(root, digest))!
+    this.#largeTrees.set(root, { stamp, manifest: { digest, bytes, name, sizeBytes }, findings })
     return set
+  }
+
+  /** One warning for each credential file that the last `hash` of this path has left out. */
+  leftOutOf(root: string): string[] | undefined {
+    return this.#leftOut.get(root)
   }
 
   async #hashTree(root: string, { files: scannedFiles, entries }: FoundTree): Promise<InPlaceSet> {

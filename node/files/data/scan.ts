@@ -52,13 +52,18 @@ export interface FoundTree {
   entries: ManifestEntry[]
 }
 
+export interface ScannedTree extends FoundTree {
+  /** One warning for each credential file that stays out. */
+  leftOut: string[]
+}
+
 export function stampOf({ size, mtimeNs, ctimeNs, ino }: BigIntStats): FileStamp {
   return { sizeBytes: Number(size), mtimeNs: String(mtimeNs), ctimeNs: String(ctimeNs), inode: String(ino) }
 }
 
 /** Whether two stamps are equal. */
 export function sameStamp(a: FileStamp, b: FileStamp): boolean {
-  return (['sizeBytes', 'mtimeNs', 'ctimeNs', 'inode'] as const).every((key) => a[key] === b[key])
+  return a.sizeBytes === b.sizeBytes && a.mtimeNs === b.mtimeNs && a.ctimeNs === b.ctimeNs && a.inode === b.inode
 }
 
 /** A digest that changes with any name, stamp or attribute in a tree. */
@@ -86,7 +91,7 @@ export async function scanTree(
   isNodeManaged = false,
   isResult = isNodeManaged,
   except: readonly string[] = []
-): Promise<FoundTree> {
+): Promise<ScannedTree> {
   checkGranted(root)
   const stats = await statOf(root, pooledCall)
   if (stats === undefined)
@@ -123,7 +128,7 @@ export async function scanTree(
   const kept = entries.filter(
     ({ path, target }) => target === undefined || present.has(join(dirname(path), target, '.'))
   )
-  return { files: files.sort(byPath), entries: kept.sort(byPath) }
+  return { files: files.sort(byPath), entries: kept.sort(byPath), leftOut: filter?.notes() ?? [] }
 }
 
 interface WalkContext extends FoundTree {
@@ -152,14 +157,15 @@ async function checkMoved(link: string, target: BigIntStats | undefined): Promis
 
 async function walk(folder: string, path: string, context: WalkContext): Promise<void> {
   const { above: ancestors, files, refuse: checkPath, filter, skipped, isLinked } = context
-  const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
+  const entries = await entriesIn(folder).catch((cause: unknown) => {
     throw unreadableError(folder, cause)
   })
   const realFolder = await realpath(folder)
   const isLocalFolder = !(await isOnNetworkFileSystem(folder).catch(() => true))
+  const prefix = join(folder, '/')
   for (const entry of entries) {
-    const name = nameOf(entry.name)
-    const file = join(folder, name)
+    const { name } = entry
+    const file = prefix + name
     const relativePath = path === '' ? name : `${path}/${name}`
     if (skipped.has(relativePath)) continue
     if (name === KEY_FILE) await checkPath(folder, 'move it out of the dataset')
@@ -220,10 +226,10 @@ export async function leftOutOfSet(root: string, except?: readonly string[]): Pr
   const filter = await CredentialFilter.of(root)
   let fileCount = 0
   const search = async (path: string, real: string, ancestors: readonly string[]): Promise<void> => {
-    const entries = await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => undefined)
+    const entries = await entriesIn(real).catch(() => undefined)
     for (const entry of entries ?? []) {
       if (fileCount - filter.leftOut.length > MAX_FILES) return
-      const relativePath = join(path, nameOf(entry.name))
+      const relativePath = join(path, entry.name)
       const target = await realPathOf(entry, real)
       const stats = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
       if (stats.isDirectory()) {
@@ -243,9 +249,17 @@ export function somePaths(paths: readonly string[]): string {
   return someNames(paths.toSorted(), MAX_PATHS_IN_NOTE)
 }
 
-async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {
-  const file = join(realFolder, nameOf(entry.name))
-  return entry.isSymbolicLink() ? await realpath(file).catch(() => file) : file
+/** Names are encoded as in `byte-names.ts`. A buffer for each is slow, and only one that is not UTF-8 needs it. */
+async function entriesIn(folder: string): Promise<Dirent[]> {
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => undefined)
+  if (entries?.every(({ name }) => !name.includes('\uFFFD')) === true) return entries
+  const exact = await readdir(folder, { encoding: 'buffer', withFileTypes: true })
+  return exact.map((entry) => Object.assign(entry as unknown as Dirent, { name: nameOf(entry.name) }))
+}
+
+function realPathOf(entry: Dirent, realFolder: string): Promise<string> | string {
+  const file = realFolder === '/' ? `/${entry.name}` : `${realFolder}/${entry.name}`
+  return entry.isSymbolicLink() ? realpath(file).catch(() => file) : file
 }
 
 /** Throws if the path belongs to a node's data directory. @throws DataError unreadable */
@@ -284,9 +298,10 @@ function unreadableError(file: string, cause: unknown): DataError {
 }
 
 /** Validates the paths in a manifest from another node. @throws Error if one is not allowed in a dataset */
-export function checkPaths({ files, entries = [] }: Pick<Manifest, 'files' | 'entries'>): void {
+export function checkPaths({ files, entries = [] }: Manifest): void {
   for (const { path } of [...files, ...entries]) {
-    const problem = fileProblem(path)
+    // Decoding a manifest refuses all other bad paths.
+    const problem = path === '' || path === COMPLETE_MARK ? fileProblem(path) : undefined
     if (problem !== undefined) throw new Error(`${JSON.stringify(path)}: ${problem}`)
   }
 }
