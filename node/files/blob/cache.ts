@@ -4,7 +4,8 @@
  * that is retained until an expiry time even without holders.
  *
  * Each blob is a folder `KEY.DISKBYTES` with its `manifest`, its bitfield `have`, and its files by index. Files are
- * written in place, so a complete one can be linked into a lease and served without a copy.
+ * written in place, so a complete one can be linked into a lease and served without a copy. A blob of many files also
+ * has their `fingerprints`, and the `tree` of links that its last lease used.
  *
  * Knowing a digest does not prove access, since model hubs publish the digests of gated files. So a blob that is held
  * for a `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
@@ -21,7 +22,7 @@ import { CachedRanges, type ChunkRange, diskBytesOfRange, type StoredRange } fro
 import { asDiskError } from './file-io.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, decodeBlobManifest } from './manifest.ts'
-import { findOverlappingBlobs } from './overlap.ts'
+import { findOverlappingBlobs, fingerprintsOf, mayShareFiles, saveFingerprints } from './overlap.ts'
 import { Queue } from '../../core/queues.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -151,9 +152,11 @@ export class BlobCache {
     const folder = this.#folder(key, diskBytes)
     try {
       const blob = await CachedBlob.create(folder, manifest)
-      const needsCopies = await this.#linkFromOthers(blob, requester)
+      const fingerprints = fingerprintsOf(manifest)
+      await saveFingerprints(folder, fingerprints)
+      const needsCopies = await this.#linkFromOthers(blob, fingerprints, requester)
       await this.#evict(diskBytes, blob.missingBytes)
-      if (needsCopies) await this.#linkFromOthers(blob, requester, true)
+      if (needsCopies) await this.#linkFromOthers(blob, fingerprints, requester, true)
       const entry = { diskBytes, usedAt: 0, holders: new Set<string>(), keptUntilAt: 0, blob: Promise.resolve(blob) }
       this.#entries.set(key, entry)
       return entry
@@ -270,12 +273,18 @@ export class BlobCache {
    * fetched. Other requesters' blobs are left out, and so are blobs that would have to be verified first.
    * Resolves with whether some can only be copied, which needs room.
    */
-  async #linkFromOthers(blob: CachedBlob, requester: PeerId | undefined, mayCopy = false): Promise<boolean> {
+  async #linkFromOthers(
+    blob: CachedBlob,
+    fingerprints: ReadonlySet<number>,
+    requester: PeerId | undefined,
+    mayCopy = false
+  ): Promise<boolean> {
     let needsCopies = false
     for (const [key, entry] of this.#entries) {
       const digest = digestOf(key)
       if (key !== keyOf(digest, undefined) && key !== keyOf(digest, requester)) continue
-      if (!(await CachedBlob.isTrusted(this.#folder(key, entry.diskBytes)))) continue
+      const folder = this.#folder(key, entry.diskBytes)
+      if (!(await mayShareFiles(folder, fingerprints)) || !(await CachedBlob.isTrusted(folder))) continue
       const other = await this.#load(key, entry).catch(() => undefined)
       if (await (other && blob.linkFrom(other, mayCopy))) needsCopies = true
       if (entry.holders.size === 0) await this.#unload(entry)
