@@ -9,19 +9,21 @@ import {
   closeSync,
   constants,
   ftruncateSync,
+  futimesSync,
   linkSync,
   openSync,
   type Stats,
   statSync,
-  utimesSync
+  utimesSync,
+  writeFileSync
 } from 'node:fs'
-import { copyFile, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, normalize } from 'node:path'
-import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
+import { createAdaptiveFileCall, createAdaptiveRun } from '../../core/disk/file-calls.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { asDiskError, OpenFile, readExactly, sha256 } from './file-io.ts'
+import { asDiskError, isSmall, OpenFile, readExactly, sha256 } from './file-io.ts'
 import type { ChunkTarget, ServedBlob } from './source.ts'
 import { type Attributes, type Chunk, type Manifest, secondsOf } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
@@ -45,6 +47,10 @@ const RECORD_VERSION = '/2'
 export const FILE_OVERHEAD_BYTES: number = 16 * 1024
 /** The inodes that every blob needs: two folders, `manifest` and `have`. */
 const FIXED_INODES = 4
+/** A directory of hard links under the files' names, which a lease has left for the next. */
+const TREE_FOLDER = 'tree'
+
+const adaptiveRun = createAdaptiveRun()
 
 /** Bytes that a blob takes on the disk once it is complete. */
 export function diskBytesOf({ sizeBytes, bytes, files }: Manifest): number {
@@ -92,6 +98,8 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     const recorded = new Bitfield(manifest.chunks.length, saved.subarray(BOOT_ID_BYTES))
     const blob = new CachedBlob(folder, manifest, recorded)
     if (await isFromCurrentBoot(saved)) return blob
+    // Its links were never synced.
+    await rm(join(folder, TREE_FOLDER), { recursive: true, force: true })
     const verified = new CachedBlob(folder, manifest, await blob.#findIntactChunks())
     await verified.save()
     return verified
@@ -179,6 +187,20 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
     linkSync(path, to)
   }
 
+  /** Stores a directory that links to all files, for `takeTree`. It stays where it is if the blob has one already. */
+  async keepTree(from: string): Promise<void> {
+    if (this.have.isFull) await rename(from, join(this.#folder, TREE_FOLDER)).catch(() => {})
+  }
+
+  /** Moves the directory of `keepTree` to `to`. Resolves with whether there was one. */
+  async takeTree(to: string): Promise<boolean> {
+    if (!this.have.isFull) return false
+    return await rename(join(this.#folder, TREE_FOLDER), to).then(
+      () => true,
+      () => false
+    )
+  }
+
   /** Gives a file, or a copy of it, the time and the executable bit of the manifest. @param now what it has already */
   setAttributes(file: number, path = this.filePath(file), now?: Stats): void {
     const attributes = this.sealed.files[file]!
@@ -264,18 +286,44 @@ export class CachedBlob implements ServedBlob, ChunkTarget {
   async #write(index: number, bytes: Uint8Array): Promise<void> {
     const chunk = this.sealed.chunks[index]!
     const { file, at } = chunk
-    const { mtimeUs } = this.sealed.files[file]!
-    await this.#withFile(chunk, async (handle) => {
-      await writeAll(handle, bytes, at)
-      // A program can ask for the time of a file that is still arriving. Not every file system takes one.
-      if (mtimeUs !== undefined) await handle.setTime(secondsOf(mtimeUs)).catch(() => {})
-    }).catch(asDiskError)
+    const { mtimeUs, sizeBytes } = this.sealed.files[file]!
+    const isCreated =
+      isSmall(sizeBytes) &&
+      chunk.length === sizeBytes &&
+      (await adaptiveRun(
+        () => this.#createWhole(file, bytes),
+        async () => false
+      ))
+    if (!isCreated)
+      await this.#withFile(chunk, async (handle) => {
+        await writeAll(handle, bytes, at)
+        // A program can ask for the time of a file that is still arriving. Not every file system takes one.
+        if (mtimeUs !== undefined) await handle.setTime(secondsOf(mtimeUs)).catch(() => {})
+      }).catch(asDiskError)
     if (this.#completesFile(file, index) && !(await this.#matchesDigest(file))) this.#discardCorruptFile(file)
     this.have.set(index)
     this.#isUnsaved = true
     // After `close`, the folder may belong to a newer blob with the same digest, so only `close` itself may still save.
     if (!this.#isClosed)
       this.#timer ??= setTimeout(() => void this.save(), this.have.isFull ? 0 : SAVE_INTERVAL_MS).unref()
+  }
+
+  /** Writes a new, small file in one step. False if it exists or a call fails, so that the usual way takes over. */
+  #createWhole(file: number, bytes: Uint8Array): boolean {
+    if (this.#isClosed) return false
+    const { mtimeUs } = this.sealed.files[file]!
+    try {
+      const fd = openSync(this.filePath(file), 'wx', 0o644)
+      try {
+        writeFileSync(fd, bytes)
+        if (mtimeUs !== undefined) futimesSync(fd, secondsOf(mtimeUs), secondsOf(mtimeUs))
+      } finally {
+        closeSync(fd)
+      }
+      return true
+    } catch {
+      return false
+    }
   }
 
   async #withFile<T>(chunk: Chunk, work: (handle: OpenFile) => Promise<T>): Promise<T> {
@@ -362,6 +410,7 @@ export function fileContentKey({ files, chunks }: Pick<Manifest, 'files' | 'chun
   const { firstChunk, chunkCount, sha256: fileDigest, object, path } = files[file]!
   if (object !== undefined) return JSON.stringify([object.store, path, object.etag])
   if (fileDigest !== undefined) return fileDigest
+  if (chunkCount === 1) return chunks[firstChunk]!.sha256
   return chunks
     .slice(firstChunk, firstChunk + chunkCount)
     .map(({ sha256 }) => sha256)

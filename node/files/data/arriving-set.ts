@@ -166,6 +166,14 @@ export class ArrivingSet implements ServedSet {
     })
   }
 
+  /**
+   * Leaves the folder in the cache for the next lease. Call it after `run` has ended, and only if no program could
+   * change the folder. Never rejects.
+   */
+  async keepFolder(): Promise<void> {
+    if (this.#isComplete && this.#blob !== undefined) await this.#folder.keepIn(this.#blob)
+  }
+
   /** Adds a node that may have the set. */
   addSource(source: BlobSource): void {
     this.#sources.set(source.id, source)

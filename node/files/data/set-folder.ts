@@ -17,6 +17,10 @@ const GATE_MS_PER_FILE = 0.5
 /** How long a download has to get up to speed. */
 const MAX_HEAD_START_MS = 1000
 const POLL_MS = 5
+/** A smaller tree is built again in a few milliseconds. */
+const MIN_KEPT_FILES = 200
+/** The cache charges for files alone, with enough to spare for this share of directories and links. */
+const MAX_KEPT_FOLDER_SHARE = 0.25
 
 export interface SetFolderOptions {
   /** Host path of the folder. */
@@ -39,6 +43,7 @@ export class SetFolder {
   readonly #waiters = new Map<number, PromiseWithResolvers<void>>()
   /** Unblocks a file. Undefined until the folder exists. */
   #release: ((file: number) => void) | undefined
+  #isWorthKeeping = false
 
   constructor(options: SetFolderOptions) {
     this.#options = options
@@ -50,6 +55,8 @@ export class SetFolder {
    */
   async show(blob: CachedBlob, allFilesComplete: Promise<void>): Promise<void> {
     const { folder, staging, signal } = this.#options
+    this.#isWorthKeeping = await blob.takeTree(folder)
+    if (this.#isWorthKeeping) return this.#open(blob, new Set())
     // Start the gate first, because it takes a moment.
     const gateStarting = blob.have.isFull ? undefined : this.#options.gate()
     const linked = await this.#link(blob)
@@ -67,6 +74,10 @@ export class SetFolder {
       })
     signal.throwIfAborted()
     await rename(staging, folder)
+    this.#open(blob, blockedFiles, gate)
+  }
+
+  #open(blob: CachedBlob, blockedFiles: Set<number>, gate?: FileGate): void {
     this.#release = (file) => {
       if (blockedFiles.delete(file)) gate?.release(blob.filePath(file))
       this.#waiters.get(file)?.resolve()
@@ -99,6 +110,11 @@ export class SetFolder {
     await writeFile(join(this.#options.folder, COMPLETE_MARK), '', { mode: 0o644 })
   }
 
+  /** Gives the finished folder to the cache, which saves the next lease linking each file, and this one removing it. */
+  async keepIn(blob: CachedBlob): Promise<void> {
+    if (this.#isWorthKeeping) await blob.keepTree(this.#options.folder)
+  }
+
   /**
    * Links the files from the cache, and resolves with them. Those that a symlink stands for are not among them.
    * Undefined if the file system has no hard links.
@@ -107,12 +123,13 @@ export class SetFolder {
     const linked: number[] = []
     const isWorthWaiting = this.#patience(blob)
     try {
-      await this.#populate(blob, async (file, to) => {
+      const folderCount = await this.#populate(blob, async (file, to) => {
         while (!blob.hasFile(file) && isWorthWaiting())
           await delay(POLL_MS, undefined, { signal: this.#options.signal })
         blob.linkEarly(file, to)
         linked.push(file)
       })
+      this.#isWorthKeeping = linked.length >= MIN_KEPT_FILES && folderCount <= MAX_KEPT_FOLDER_SHARE * linked.length
       return linked
     } catch (error) {
       if (isLinkUnsupported(error)) return undefined
@@ -132,9 +149,9 @@ export class SetFolder {
     return () => monoMs() < startMs + (this.#completeFiles.size - cachedCount) * GATE_MS_PER_FILE
   }
 
-  async #populate(blob: CachedBlob, addFile: (file: number, to: string) => Promise<void> | void): Promise<void> {
+  async #populate(blob: CachedBlob, addFile: (file: number, to: string) => Promise<void> | void): Promise<number> {
     const { staging, signal } = this.#options
     await rm(staging, { recursive: true, force: true })
-    await createTree(staging, blob.sealed, { addFile, signal })
+    return await createTree(staging, blob.sealed, { addFile, signal })
   }
 }

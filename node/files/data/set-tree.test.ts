@@ -1,7 +1,7 @@
 /** A dataset arrives as the directory that was sent. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
@@ -40,7 +40,7 @@ async function arrive(t: ExecutionContext, set: InPlaceSet, cache: BlobCache) {
   const dir = await scratch(t)
   const { digest, bytes, sizeBytes } = set.sealed
   const source = new GatedSource('requester', set)
-  await new ArrivingSet({
+  const arriving = new ArrivingSet({
     dataset: { name: 'set', manifest: { sha256: digest, sizeBytes: bytes.length }, sizeBytes },
     folder: join(dir, 'set'),
     staging: join(dir, 'staging'),
@@ -50,9 +50,45 @@ async function arrive(t: ExecutionContext, set: InPlaceSet, cache: BlobCache) {
     requester: 'requester',
     signal: new AbortController().signal,
     sources: [source]
-  }).run()
-  return { folder: join(dir, 'set'), asked: source.asked }
+  })
+  await arriving.run()
+  const end = async (): Promise<void> => {
+    await arriving.keepFolder()
+    await cache.release(dir)
+  }
+  return { folder: join(dir, 'set'), asked: source.asked, cachedFile: arriving.path(0)!, end }
 }
+
+const MANY_FILES = `${TREE}; mkdir many; for name in $(seq 300); do echo $name > many/$name; done
+touch -d @1700000100 many many/*`
+
+test('the next lease takes over the directory of a large dataset, and one beside it gets its own', async (t) => {
+  const [dir, sets, cache] = await Promise.all([treeOf(t, MANY_FILES), library(t), cacheOf(t)])
+  const first = await arrive(t, await sets.hash(dir), cache)
+  const { ino } = statSync(first.folder)
+  await first.end()
+  const second = await arrive(t, await sets.hash(dir), cache)
+  const beside = await arrive(t, await sets.hash(dir), cache)
+  t.false(existsSync(first.folder))
+  t.is(statSync(second.folder).ino, ino)
+  t.deepEqual([listing(second.folder), listing(beside.folder)], [listing(dir), listing(dir)])
+  await Promise.all([second.end(), beside.end()])
+
+  sh(dir, 'echo new > many/7; touch -d @1700000200 many/7')
+  const changed = await arrive(t, await sets.hash(dir), cache)
+  t.deepEqual([listing(changed.folder), sh(changed.folder, 'cat many/7')], [listing(dir), 'new\n'])
+  t.is(changed.asked.length, 1)
+})
+
+test('a directory that was kept before a restart of the machine is built again', async (t) => {
+  const [dir, sets, cache] = await Promise.all([treeOf(t, MANY_FILES), library(t), cacheOf(t)])
+  const first = await arrive(t, await sets.hash(dir), cache)
+  await first.end()
+  const blobFolder = dirname(dirname(first.cachedFile))
+  sh(blobFolder, 'rm tree/many/7')
+  writeFileSync(join(blobFolder, 'have'), 'another boot', { flag: 'r+' })
+  t.is(listing((await arrive(t, await sets.hash(dir), cache)).folder), listing(dir))
+})
 
 test('each version of a dataset has its own times and modes, although none is fetched twice', async (t) => {
   const [dir, sets, cache] = await Promise.all([treeOf(t), library(t), cacheOf(t)])

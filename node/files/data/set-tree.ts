@@ -15,24 +15,33 @@ export interface TreeOptions {
   signal: AbortSignal
 }
 
-/** This delays a job's start, so it uses synchronous calls, which take a tenth of the time of asynchronous ones. */
-export async function createTree(root: string, { files, entries = [] }: Manifest, options: TreeOptions): Promise<void> {
+/**
+ * This delays a job's start, so it uses synchronous calls, which take a tenth of the time of asynchronous ones.
+ * @returns the number of directories and links
+ */
+export async function createTree(
+  root: string,
+  { files, entries = [] }: Manifest,
+  options: TreeOptions
+): Promise<number> {
   const { addFile, keepsModes = false, hasLinks = true, signal } = options
   const linkPaths = new Set(entries.flatMap(({ path, target }) => (target === undefined || !hasLinks ? [] : path)))
-  const isLinked = (path: string): boolean => path !== '' && (linkPaths.has(path) || isLinked(parentOf(path)))
+  const isLinked = (path: string): boolean =>
+    linkPaths.size > 0 && path !== '' && (linkPaths.has(path) || isLinked(parentOf(path)))
   const placed = entries.filter(({ path, target }) =>
     target === undefined ? !isLinked(path) : hasLinks && !isLinked(parentOf(path))
   )
-  const makeFolder = folderMaker(root)
+  const folders = new Set<string>()
+  const makeFolder = folderMaker(root, folders)
   const pace = pacer()
-  const pause = async (): Promise<void> => {
-    await pace()
+  const pause = (): Promise<void> | undefined => {
     signal.throwIfAborted()
+    return pace()
   }
   for (const [file, { path }] of files.entries()) {
     if (isLinked(path)) continue
     makeFolder(parentOf(path))
-    await addFile(file, join(root, path))
+    await addFile(file, path === '' ? root : `${root}/${path}`)
     await pause()
   }
   for (const { path, target, mode = 0o755 } of placed) {
@@ -49,11 +58,11 @@ export async function createTree(root: string, { files, entries = [] }: Manifest
     if (mtimeUs !== undefined) ifSupported(() => lutimesSync(join(root, path), secondsOf(mtimeUs), secondsOf(mtimeUs)))
     await pause()
   }
+  return folders.size + linkPaths.size
 }
 
 /** Returns a function that creates each directory once, with a mode that does not depend on the umask. */
-function folderMaker(root: string): (path: string) => void {
-  const created = new Set<string>()
+function folderMaker(root: string, created: Set<string>): (path: string) => void {
   const make = (path: string): void => {
     if (created.has(path)) return
     created.add(path)

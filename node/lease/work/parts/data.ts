@@ -1,7 +1,7 @@
 /**
  * Downloads a job's datasets ("sets") to this member, in parallel with the other preparation, once the requester's
  * Commit message has confirmed the lease. The program starts once the directory tree exists, and blocks when it opens a
- * file that has not arrived. The directory is removed with the lease; the data stays in the node's cache.
+ * file that has not arrived. The directory ends with the lease; the data stays in the node's cache.
  */
 import { chmod, mkdir } from 'node:fs/promises'
 import type { Socket } from 'node:net'
@@ -311,11 +311,13 @@ export class LeaseData {
     this.#stopping.abort()
   }
 
-  /** Ends all downloads, and allows the cache to remove the datasets. Never rejects. */
+  /** Ends all downloads, and allows the cache to remove the datasets. Call it once the sandbox is gone. Never rejects. */
   async stop(): Promise<void> {
     this.abort()
     await Promise.all(this.#running)
     for (const source of [...this.#sources, ...this.#holderSources]) source.close?.()
+    // Only a mount is certain to be read-only.
+    if (hasAbility(this.#options.privileged, 'mounts')) for (const set of this.sets) await set.keepFolder()
     if (this.#running.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
   }
 
