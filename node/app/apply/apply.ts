@@ -51,7 +51,7 @@ export async function undoResult(
 
 /** Git rewrites these even for `git status`, and they only stage files. A commit also changes a ref. */
 export function isStaging({ path }: Decision, { project }: JobRecord): boolean {
-  return ['index', 'objects'].some((name) => isWithin(path, join(project, '.git', name)))
+  return path.includes('/.git/') && ['index', 'objects'].some((name) => isWithin(path, join(project, '.git', name)))
 }
 
 /** Whether this machine lacks the file, although the local run would have left it, and it is no tool's setting. */

@@ -111,8 +111,8 @@ test('a hostile result changes nothing outside what is allowed, and can be undon
 
 test('a result directory that becomes a link during the question is not read', async (t) => {
   using machine = new Machine()
-  writeTree(machine.root, { 'private/key': 'secret' })
-  const job = await machine.run([{ 'out/key': 'harmless' }])
+  writeTree(machine.root, { 'private/key': 'secret', 'private/small': 'secret' })
+  const job = await machine.run([{ 'out/key': 'harmless'.repeat(10_000), 'out/small': 'harmless' }])
   const confirm = async (): Promise<boolean> => {
     const [folder = ''] = job.folders
     fs.rmSync(join(folder, 'out'), { recursive: true })
@@ -120,5 +120,6 @@ test('a result directory that becomes a link during the question is not read', a
     return true
   }
   t.like((await job.apply({ doubts: ['stranger'], confirm }))[0], { action: 'keep', reason: 'failed' })
-  t.deepEqual(readTree(machine.project), {})
+  // A small file was read before the question.
+  t.deepEqual(readTree(machine.project), { 'out/small': 'harmless' })
 })

@@ -30,7 +30,7 @@ export function readWritten(dataDir: string, root: string): Map<string, Written>
 
 /** The caller holds the lock of `withJournal`. */
 export async function addWritten(dataDir: string, record: JobRecord, files: readonly Decision[]): Promise<void> {
-  const written = readWritten(dataDir, rootOf(record))
+  const written = new Map<string, Written>()
   for (const { path, version, action, local } of files) {
     if (action === 'add' || action === 'replace') {
       const earlier = local?.isReturned === true ? local.version : undefined
@@ -38,7 +38,11 @@ export async function addWritten(dataDir: string, record: JobRecord, files: read
     } else if (action === 'same' && local?.isReturned === true)
       written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)) })
   }
-  const existing = [...written].filter(([path]) => statOf(path) !== undefined)
+  const others = [...readWritten(dataDir, rootOf(record))].filter(([path]) => !written.has(path))
+  const existing = [
+    ...others.filter(([path]) => statOf(path) !== undefined),
+    ...[...written].filter(([, { stamp }]) => stamp !== '')
+  ]
   await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify(existing))
 }
 

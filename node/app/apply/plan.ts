@@ -17,6 +17,10 @@ export interface Returned {
   version: string
   mode: number
   mtimeMs: number
+  /** When it was put into the result directory. */
+  arrivedAtMs?: number | undefined
+  /** That of a small file with one name, as it was hashed, so that it is read only once. */
+  content?: Buffer | undefined
 }
 
 /** What this machine has at a returned path, above one, or among the files of its database. */
@@ -137,10 +141,16 @@ export function pathsByType(entries: readonly Returned[]): { files: Set<string>;
   return { files, folders }
 }
 
+export function foldersAbove(paths: readonly string[]): Set<string> {
+  const folders = new Set(paths.map(dirname))
+  for (const folder of folders) folders.add(dirname(folder))
+  return folders
+}
+
 function decideEach(facts: Facts): Decision[] {
   const protection = new Protection(facts)
   const byPath = Map.groupBy(facts.returned, ({ path }) => path)
-  const parents = new Set(facts.returned.flatMap((file) => (isDeletion(file) ? [] : parentsOf(file.path))))
+  const parents = foldersAbove(facts.returned.flatMap((file) => (isDeletion(file) ? [] : file.path)))
   const approved = new Set(facts.approvals.map(({ question, path }) => `${question} ${path}`))
   const isApproved = (question: Question, path: string): boolean =>
     approved.size > 0 && [...parentsOf(path), path].some((step) => approved.has(`${question} ${step}`))

@@ -48,6 +48,7 @@ export interface Surroundings {
  * some invisible characters, and FAT ignores dots and spaces at the end of a name.
  */
 export function fold(path: string): string {
+  if (!/[^ -~]|[. ](?:\/|$)/.test(path)) return path.toLowerCase()
   return path
     .normalize('NFKC')
     .replaceAll(/\p{Cf}/gu, '')
@@ -102,7 +103,8 @@ export class Protection {
     if (dirname(step) === this.#home && name.startsWith('.')) return 'home-hidden'
     if (dirname(step) === this.#home && name === 'library') return 'home-library'
     if (step === this.#project) return undefined
-    const has = (marker: string): boolean => this.#markers.has(join(step, marker.toLowerCase()))
+    const prefix = step === '/' ? step : `${step}/`
+    const has = (marker: string): boolean => this.#markers.has(`${prefix}${marker.toLowerCase()}`)
     return PROTECTED_NAMES.get(name) ?? MARKED_FOLDERS.find(([, markers]) => markers.every(has))?.[0]
   }
 

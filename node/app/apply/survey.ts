@@ -33,9 +33,13 @@ import { LargeFiles } from './large-files.ts'
 import { readApprovals, readWritten, type Written } from './ledger.ts'
 import { isCode } from './loading.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
-import { type Doubt, type Facts, type Local, pathsByType, type Returned } from './plan.ts'
+import { type Doubt, type Facts, foldersAbove, type Local, pathsByType, type Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
 import { type JobRecord, recentJobs, rootOf } from './record.ts'
+
+const MAX_KEPT_FILE_BYTES = 32 * 1024
+/** The memory for the content of a result's small files. */
+const MAX_KEPT_BYTES = 128 << 20
 
 export interface ResultToApply {
   dataDir: string
@@ -107,30 +111,49 @@ async function realPathsOf(paths: readonly string[]): Promise<string[]> {
   return await Promise.all([...new Set(paths)].map(async (path) => await realPathOf(path).catch(() => resolve(path))))
 }
 
-async function returnedIn(folder: string, { dataDir, record, signal }: ResultToApply): Promise<Returned[]> {
+async function returnedIn(folder: string, { dataDir, record, folders, signal }: ResultToApply): Promise<Returned[]> {
   const large = new LargeFiles(dataDir)
   const places = placesOf(folder, record)
   const returned: Returned[] = []
   const pause = pacer()
+  let roomBytes = Math.floor(MAX_KEPT_BYTES / folders.length)
   for (const { name, path, from, info } of entriesOf(folder, record)) {
     await pause()
     signal?.throwIfAborted()
     const moved = info?.isSymbolicLink() === true ? large.movedFrom(from) : undefined
     if (moved !== undefined) {
-      returned.push({ ...moved, path, type: 'file' })
+      returned.push({ ...moved, path, type: 'file', arrivedAtMs: info?.ctimeMs })
       continue
     }
-    const version = await returnedVersion(from, name, places, record).catch(() => '')
+    const isKept = info?.nlink === 1 && info.size <= Math.min(MAX_KEPT_FILE_BYTES, roomBytes)
+    const { version, content } =
+      info?.isSymbolicLink() === true
+        ? { version: await returnedLinkVersion(from, name, places, record).catch(() => ''), content: undefined }
+        : await readReturned(from, info, isKept)
+    roomBytes -= content?.length ?? 0
     returned.push({
       path,
       from,
       type: info === undefined || version === '' ? 'other' : typeOf(info),
       version,
       mode: info?.mode ?? 0,
-      mtimeMs: info?.mtimeMs ?? 0
+      mtimeMs: info?.mtimeMs ?? 0,
+      arrivedAtMs: info?.ctimeMs,
+      content
     })
   }
   return returned
+}
+
+/** The version is empty if the file cannot be read. */
+async function readReturned(
+  from: string,
+  info: Stats | undefined,
+  isKept: boolean
+): Promise<Pick<Returned, 'version' | 'content'>> {
+  const chunks: Buffer[] = []
+  const version = await versionOf(from, info, (chunk) => chunks.push(chunk)).catch(() => '')
+  return { version, content: isKept && chunks.length === 1 ? chunks[0] : undefined }
 }
 
 /** A job can delete only what it has got. Behind a link, the same path is another file. */
@@ -194,8 +217,7 @@ async function datedBeforeEdits(returned: Returned[], record: JobRecord, baselin
 }
 
 /** Empty for a link that leaves the result. A link between two of its areas gets another target. */
-async function returnedVersion(from: string, name: string, places: Places, record: JobRecord): Promise<string> {
-  if (statOf(from)?.isSymbolicLink() !== true) return await versionOf(from)
+async function returnedLinkVersion(from: string, name: string, places: Places, record: JobRecord): Promise<string> {
   const target = targetOf(from)
   if (targetProblem(name, target) !== undefined) return ''
   const parent = dirname(localPathOf(name, places, record))
@@ -237,11 +259,13 @@ async function localEntries(
       isForeign: isInSharedFolder(path, record) && info.uid !== process.getuid?.()
     }
   }
+  const absent = new Set<string>()
   const addWithParents = async (path: string): Promise<void> => {
     for (const step of [...parentsOf(path), path]) {
       signal?.throwIfAborted()
-      const info = local.has(step) ? undefined : statOf(step)
+      const info = local.has(step) || absent.has(step) ? undefined : statOf(step)
       if (info !== undefined) local.set(step, await describe(step, info))
+      else if (!local.has(step)) absent.add(step)
       if (local.get(step)?.type !== 'folder') break
     }
   }
@@ -284,7 +308,8 @@ function isInSharedFolder(path: string, { project, home, tmp }: JobRecord): bool
 function markersOf(returned: readonly Returned[], local: ReadonlyMap<string, Local>): string[] {
   const folders = [...local].flatMap(([path, { type }]) => (type === 'folder' ? path : []))
   const existing = folders.flatMap((folder) => MARKERS.map((name) => join(folder, name))).filter(statOf)
+  const paths = returned.map(({ path }) => path)
   const markerNames = new Set(MARKERS.map(fold))
-  const created = new Set(returned.flatMap(({ path }) => [...parentsOf(path), path]))
+  const created = new Set([...foldersAbove(paths), ...paths])
   return [...existing, ...[...created].filter((path) => markerNames.has(fold(basename(path))))]
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { hasLinkAbove, inodeOf, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
-import { removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
+import { createFile, removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
 import type { Change, Journal } from './journal.ts'
@@ -66,7 +66,7 @@ export async function writePlan(
 
 /** @param inodes the staged file for each hard-linked file of the result */
 function stepOf(file: Decision, deleted: ReadonlySet<string>, inodes: Map<string, string>, mtimeMs?: number): Step {
-  const { path, from, version, local = ABSENT } = file
+  const { path, from, version, content, local = ABSENT } = file
   if (file.action === 'delete') return { path, type: 'nothing', version, found: local }
   const base = { path, version, mtimeMs, found: deleted.has(path) ? ABSENT : local }
   const target = targetIn(version)
@@ -74,15 +74,25 @@ function stepOf(file: Decision, deleted: ReadonlySet<string>, inodes: Map<string
   const mode = beforeUmask(file.mode)
   if (file.type === 'folder') return { ...base, type: 'folder', mode }
   const create = async (staged: string): Promise<void> => {
+    const replaced = base.found === ABSENT ? undefined : statOf(path)
+    if (content !== undefined) return writeAndClose(createFile(staged, mode, replaced), content)
     const inode = inodeOf(from)
     const twin = inodes.get(inode ?? '')
     if (twin !== undefined && tryLink(twin, staged)) return
-    if (await stageFile(from, staged, mode, base.found === ABSENT ? undefined : statOf(path)))
+    if (await stageFile(from, staged, mode, replaced))
       step.moved = { from, version, mode: file.mode & 0o777, mtimeMs: file.mtimeMs }
     if (inode !== undefined) inodes.set(inode, staged)
   }
   const step: Step = { ...base, type: 'file', create }
   return step
+}
+
+function writeAndClose(fd: number, content: Buffer): void {
+  try {
+    fs.writeFileSync(fd, content)
+  } finally {
+    fs.closeSync(fd)
+  }
 }
 
 /** Jobs run with the umask 022. A mode that is stricter than that was the program's choice. */
@@ -121,7 +131,7 @@ function timesOf(
   journal: Journal
 ): Map<number, number> {
   const files = plan.filter(({ from, action }) => from !== '' && action !== 'keep')
-  const arrivedAtMs = files.reduce((latest, { from }) => Math.max(latest, statOf(from)?.ctimeMs ?? 0), 0)
+  const arrivedAtMs = files.reduce((latest, file) => Math.max(latest, file.arrivedAtMs ?? 0), 0)
   const times = [...files, ...folders.values()].flatMap(({ mtimeMs }) => mtimeMs ?? [])
   return localTimes(times, journal.submission?.submittedAt ?? 0, Math.min(arrivedAtMs || Infinity, Date.now()))
 }

@@ -4,7 +4,7 @@ import fs, { type Stats } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { withParents } from '../../core/disk/folder.ts'
-import { bytesOf, nameOf } from '../archive/byte-names.ts'
+import { bytesOf, nameOf, pathIn } from '../archive/byte-names.ts'
 
 const CHUNK_BYTES = 1 << 20
 const LINK_PREFIX = 'link:'
@@ -12,10 +12,15 @@ const READ_FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constant
 
 export type EntryType = 'file' | 'link' | 'folder' | 'other'
 
+/** A path for `node:fs`. Unlike `bytesOf`, it makes no buffer for one that is UTF-8. */
+export function nativePath(path: string): string | Buffer {
+  return pathIn(path, '')
+}
+
 /** Undefined if nothing is there, or if it cannot be reached. */
 export function statOf(path: string): Stats | undefined {
   try {
-    return fs.lstatSync(bytesOf(path), { throwIfNoEntry: false })
+    return fs.lstatSync(nativePath(path), { throwIfNoEntry: false })
   } catch {
     return undefined
   }
@@ -47,25 +52,40 @@ export function namesIn(folder: string): string[] {
 }
 
 export function targetOf(link: string): string {
-  return nameOf(fs.readlinkSync(bytesOf(link), 'buffer'))
+  return nameOf(fs.readlinkSync(nativePath(link), 'buffer'))
 }
 
+/** Most calls ask for the same directory as the one before. */
+let lastParents: readonly string[] = []
+
 /** The directories above a path, the outermost first. */
-export function parentsOf(path: string): string[] {
-  return withParents(dirname(path)).reverse()
+export function parentsOf(path: string): readonly string[] {
+  const folder = dirname(path)
+  if (lastParents.at(-1) !== folder) lastParents = withParents(folder).reverse()
+  return lastParents
 }
 
 export function hasLinkAbove(path: string): boolean {
   return parentsOf(path).some((parent) => statOf(parent)?.isSymbolicLink() === true)
 }
 
-/** Equal for two entries that need not replace each other. Empty if nothing is there. */
-export async function versionOf(path: string, info: Stats | undefined = statOf(path)): Promise<string> {
+/**
+ * Equal for two entries that need not replace each other. Empty if nothing is there.
+ * @param onChunk sees a file's content, as in `readChunks`
+ */
+export async function versionOf(
+  path: string,
+  info: Stats | undefined = statOf(path),
+  onChunk?: (chunk: Buffer) => void
+): Promise<string> {
   if (info === undefined) return ''
   if (info.isSymbolicLink()) return linkVersion(targetOf(path))
   if (!info.isFile()) return typeOf(info)
   const digest = createHash('sha256')
-  await readChunks(path, (chunk) => digest.update(chunk))
+  await readChunks(path, (chunk) => {
+    digest.update(chunk)
+    onChunk?.(chunk)
+  })
   return `${isExecutable(info.mode) ? 'executable' : 'file'}:${digest.digest('hex')}`
 }
 
@@ -92,9 +112,12 @@ export function startsWith(path: string, header: string): boolean {
   }
 }
 
-/** @throws if the path does not lead to a regular file, or leads there through a link */
+/**
+ * Each chunk is overwritten by the next.
+ * @throws if the path does not lead to a regular file, or leads there through a link
+ */
 export async function readChunks(path: string, onChunk: (chunk: Buffer) => unknown): Promise<void> {
-  const fd = fs.openSync(bytesOf(path), READ_FLAGS)
+  const fd = fs.openSync(nativePath(path), READ_FLAGS)
   try {
     const info = fs.fstatSync(fd)
     if (!info.isFile() || isDiverted(fd, path)) throw new Error('it was replaced while it was read')
@@ -102,6 +125,8 @@ export async function readChunks(path: string, onChunk: (chunk: Buffer) => unkno
     const pause = pacer()
     for (let length = fs.readSync(fd, buffer); length > 0; length = fs.readSync(fd, buffer)) {
       onChunk(buffer.subarray(0, length))
+      // The buffer had room for more, so the file ends here.
+      if (length === info.size && length < buffer.length) return
       await pause()
     }
   } finally {

@@ -11,7 +11,7 @@ import { pacer } from '../../core/disk/file-calls.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
 import { syncAll } from '../../core/disk/sync.ts'
 import { bytesOf } from '../archive/byte-names.ts'
-import { hasLinkAbove, isExecutable, namesIn, statOf } from './disk.ts'
+import { hasLinkAbove, isExecutable, namesIn, nativePath, statOf } from './disk.ts'
 
 /** What a real, absolute path is to hold. `nothing` removes a file, a link or an empty directory. */
 export type Write = { path: string; mtimeMs?: number | undefined } & (
@@ -104,7 +104,7 @@ export async function writeTree<W extends Write>(
     const path = staged.get(write) ?? ''
     await makeWay?.(write, path)
     if (write.type === 'move') makeFolder(dirname(write.path))
-    if (write.type !== 'nothing') fs.renameSync(bytesOf(path), bytesOf(write.path))
+    if (write.type !== 'nothing') fs.renameSync(nativePath(path), nativePath(write.path))
     else if (statOf(write.path)?.isDirectory() === true) fs.rmdirSync(bytesOf(write.path))
     else fs.unlinkSync(bytesOf(write.path))
     staged.delete(write)
@@ -113,7 +113,7 @@ export async function writeTree<W extends Write>(
   try {
     await forEach(folders, stage)
     await forEach(entries, stage, concurrency)
-    await syncPaths([...staged].flatMap(([write, path]) => (write.type !== 'link' && !errors.has(write) ? path : [])))
+    await syncFiles([...staged].flatMap(([write, path]) => (write.type !== 'link' && !errors.has(write) ? path : [])))
     await prepare?.({ errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
     await forEach([...removals, ...entries], commit)
   } finally {
@@ -146,7 +146,7 @@ export function removeAbandoned(folder: string): void {
  * program had overwritten it, and only its executable bit follows `mode`.
  */
 export function createFile(staged: string, mode: number, replaced?: Stats): number {
-  const fd = fs.openSync(bytesOf(staged), 'wx', mode & 0o777)
+  const fd = fs.openSync(nativePath(staged), 'wx', mode & 0o777)
   try {
     if (replaced?.isFile() === true) fs.fchmodSync(fd, withExecutableBit(replaced.mode & 0o777, isExecutable(mode)))
     return fd
@@ -163,7 +163,7 @@ function withExecutableBit(mode: number, isSet: boolean): number {
 
 export function setTime(path: string, mtimeMs: number | undefined): void {
   try {
-    if (mtimeMs !== undefined) fs.lutimesSync(bytesOf(path), Date.now() / 1000, mtimeMs / 1000)
+    if (mtimeMs !== undefined) fs.lutimesSync(nativePath(path), Date.now() / 1000, mtimeMs / 1000)
   } catch {
     // A file system that cannot hold the time still gets the content.
   }
@@ -174,7 +174,20 @@ export function removeLeftover(path: string): void {
 }
 
 /** `syncAll` syncs one file system, and the project, the home and `/tmp` may lie on three. */
-export async function syncPaths(paths: readonly string[]): Promise<void> {
-  for (const [device, group] of Map.groupBy(paths, (path) => statOf(path)?.dev))
-    if (device !== undefined) await syncAll(group[0] ?? '', group.map(bytesOf))
+export async function syncPaths(
+  paths: readonly string[],
+  deviceOf = (path: string) => statOf(path)?.dev
+): Promise<void> {
+  for (const [device, group] of Map.groupBy(paths, deviceOf))
+    if (device !== undefined) await syncAll(group[0] ?? '', group.map(nativePath))
+}
+
+/** Like `syncPaths`, with one `lstat` for each directory. The staged files of a directory share their file system. */
+async function syncFiles(files: readonly string[]): Promise<void> {
+  const devices = new Map<string, number | undefined>()
+  await syncPaths(files, (file) => {
+    const device = devices.get(dirname(file)) ?? statOf(file)?.dev
+    devices.set(dirname(file), device)
+    return device
+  })
 }
