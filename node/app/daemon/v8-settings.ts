@@ -11,3 +11,6 @@ setFlagsFromString('--memory-reducer-gc-count=0')
 // Transfer buffers live outside the heap, and V8 would run a full collection for every 32 to 64 MB of them. Those
 // collections dominated CPU time during model downloads.
 setFlagsFromString('--external-memory-accounted-in-global-limit')
+// V8 collects young buffers once they have four times this size. By default that comes too late: they reach the limit
+// for a full collection first.
+setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')
