@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import type { Blob } from '../../../protocol/messages/messages.ts'
 import type { Included } from './include/included.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
+import { EarlySync } from '../../core/disk/early-sync.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { digestOfGroups } from './patch/archive-digest.ts'
 import { shownName } from './byte-names.ts'
@@ -250,12 +251,20 @@ async function write(
   checkSize: (packedBytes: number) => void = () => {}
 ): Promise<void> {
   await using target = await open(file, 'wx', 0o600)
-  const batch = Buffer.allocUnsafe(WRITE_BYTES)
+  await using sync = new EarlySync(file)
+  // One batch is filled while the other is written.
+  let batch = Buffer.allocUnsafe(WRITE_BYTES)
+  let spare = Buffer.allocUnsafe(WRITE_BYTES)
+  let writing = Promise.resolve()
   let sizeBytes = 0
   let filled = FRAME_START.copy(batch)
   const flush = async (): Promise<void> => {
     checkSize(sizeBytes + filled)
-    await writeAll(target, batch.subarray(0, filled), sizeBytes)
+    await writing
+    writing = writeAll(target, batch.subarray(0, filled), sizeBytes)
+    writing.catch(() => {})
+    ;[batch, spare] = [spare, batch]
+    sync.wrote(filled)
     sizeBytes += filled
     filled = 0
   }
@@ -269,6 +278,7 @@ async function write(
     }
   }
   await flush()
+  await writing
   await writeAll(target, FRAME_END, sizeBytes)
 }
 

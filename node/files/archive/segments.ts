@@ -15,6 +15,9 @@ export const WINDOW_BYTES: number = 2 ** WINDOW_LOG
 /** Level 3 is zstd's default. Higher levels take more time than they save on most connections. */
 const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windowLog]: WINDOW_LOG }
 
+/** The encoder goes on while the caller hashes and writes what it has produced. */
+const STREAM_BUFFERS = { chunkSize: 1 << 20, highWaterMark: 3 << 20 }
+
 /** The header of a frame with the 2 MiB window set in `params`, and without size and checksum. */
 export const FRAME_START: Buffer = Buffer.from('28b52ffd0058', 'hex')
 /** Two blocks that copy 3 bytes each from the offsets 8, 4 and 1. After 8 zeros, they add 9 more. */
@@ -74,7 +77,7 @@ export function compress(bytes: Buffer): Buffer {
 
 /** Blocks that can follow `FRAME_START` or `RESET`. */
 async function* compressStream(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const zstd = createZstdCompress({ params, chunkSize: 256 * 1024 })
+  const zstd = createZstdCompress({ params, ...STREAM_BUFFERS })
   let rest: Buffer | undefined
   // An error destroys the encoder, and so reaches this loop.
   for await (const chunk of pipeline(Readable.from(source), zstd, () => {}) as AsyncIterable<Buffer>) {

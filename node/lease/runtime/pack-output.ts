@@ -4,6 +4,7 @@ import { createWriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { constants, createZstdCompress } from 'node:zlib'
+import { EarlySync } from '../../core/disk/early-sync.ts'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import { SandboxPaths } from '../sandbox/spec.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
@@ -38,6 +39,8 @@ const MAX_SPARSE_EXPANSION = 8
  */
 const COMPRESSION_LEVEL = 1
 const CHUNK_BYTES = 1 << 20
+/** With room for a few chunks between them, the packer, the compression and the disk work at the same time. */
+const STAGE_BUFFER = { highWaterMark: 3 * CHUNK_BYTES }
 /** The packer is killed if it sends nothing for `STALL_MS`, or if it takes longer than `PACK_MS`. */
 const STALL_MS = 60_000
 const PACK_MS = 30 * 60_000
@@ -143,6 +146,7 @@ export async function receiveOutput(
   using stall = new AwakeTimer(() => giveUp(`no data received for ${stallMs / 1000} s`), stallMs)
   using _ = setTimeout(giveUp, PACK_MS, `it took more than ${PACK_MS / 60_000} min`)
   try {
+    await using sync = new EarlySync(file)
     await pipeline(
       packer.stdout,
       batchChunks((bytes) => {
@@ -153,14 +157,16 @@ export async function receiveOutput(
       }),
       createZstdCompress({
         params: { [constants.ZSTD_c_compressionLevel]: COMPRESSION_LEVEL },
-        chunkSize: CHUNK_BYTES
+        chunkSize: CHUNK_BYTES,
+        ...STAGE_BUFFER
       }),
       tapChunks((bytes) => {
         size.file += bytes.length
         if (size.file > maxBytes + METADATA_BYTES) throw tooLarge(maxBytes)
         hash.update(bytes)
+        sync.wrote(bytes.length)
       }),
-      createWriteStream(file, { flags: 'wx', mode: 0o600 }),
+      createWriteStream(file, { flags: 'wx', mode: 0o600, ...STAGE_BUFFER }),
       { signal: cancel.signal }
     )
     const { code, oomKilled } = await packer.exited
