@@ -96,6 +96,26 @@ test('a file that is overwritten while it is read is packed again, and one that 
   t.deepEqual(await packWhile('a'), ['log: it grew while it was packed, so its end is missing'])
 })
 
+test('a recent large file is reused only if its content is the same, whatever its timestamps say', async (t) => {
+  const { dir, into } = folders(t)
+  const file = join(dir, 'model.pt')
+  fs.writeFileSync(file, bytesFrom('', 3 << 20))
+  const cache = new PackCache(Date.now, into)
+  t.teardown(() => cache.stop())
+  const pack = async () => await packDirectory(dir, { into: fs.mkdtempSync(join(into, 'job-')), cache, mayPatch: true })
+  const { sha256 } = await pack()
+  for (let round = 0; round < 2; round++) {
+    const again = await pack()
+    t.is(again.sha256, sha256)
+    t.true((again.parts?.patch.sizeBytes ?? Infinity) < 1000)
+  }
+  // A write through a memory map changes no timestamp, so it looks like another checksum under the same key.
+  const cached = cache.take(dir)!
+  for (const group of cached.groups.values()) group.contentCrc ^= 1
+  cache.put(dir, cached)
+  t.is((await pack()).parts, undefined)
+})
+
 test('a file that never stops changing is an error that names it', async (t) => {
   const { dir, into } = folders(t)
   fs.writeFileSync(join(dir, 'runs.db'), bytesFrom('', 3 << 20))

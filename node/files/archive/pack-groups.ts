@@ -84,7 +84,7 @@ export class GroupPacker {
       const group: PackedGroup = { ...location, key, digest: '', packedCrc: 0, contentCrc: 0, isSettled }
       const leftOutCount = this.#written.leftOut.length
       const compressed =
-        cachedGroup?.isSettled === true ? undefined : this.#compress(dir, groupEntries, group, cachedGroup)
+        cachedGroup?.isSettled === true ? undefined : await this.#compress(dir, groupEntries, group, cachedGroup)
       if (compressed === undefined)
         for (const blocks of this.#reuse(groupEntries, group, cachedGroup as PackedGroup)) yield blocks
       else {
@@ -128,14 +128,19 @@ export class GroupPacker {
    * Compresses a group and sets its `contentCrc`. Returns undefined if the content matches `cachedGroup`.
    * @param cachedGroup the group with the same paths and stamps in the earlier archive
    */
-  #compress(
+  async #compress(
     dir: string,
     groupEntries: GroupEntry[],
     group: PackedGroup,
     cachedGroup: PackedGroup | undefined
-  ): Iterable<Buffer> | AsyncIterable<Buffer> | undefined {
+  ): Promise<Iterable<Buffer> | AsyncIterable<Buffer> | undefined> {
     const [first] = groupEntries as [GroupEntry]
-    if (first.type === 'file' && first.info.size > CHUNK_BYTES) return this.#stream(dir, first.path, group)
+    if (first.type === 'file' && first.info.size > CHUNK_BYTES) {
+      if (cachedGroup === undefined || !(await this.#hasCrc(dir, first, cachedGroup.contentCrc)))
+        return this.#stream(dir, first.path, group)
+      group.contentCrc = cachedGroup.contentCrc
+      return undefined
+    }
     const loaded = groupEntries.flatMap(
       (entry) => this.#skipIfDeleted(dir, entry.path, () => this.#read(dir, entry)) ?? []
     )
@@ -146,6 +151,17 @@ export class GroupPacker {
       addSecrets(group, dir, path, secretsIn(bytes))
     }
     return loaded.length === 0 ? [] : [compressGroup(loaded)]
+  }
+
+  /** Reading a large file takes a fraction of the time that compressing and hashing it would. */
+  async #hasCrc(dir: string, { path, info }: GroupEntry, crc: number): Promise<boolean> {
+    try {
+      using file = new SourceFile(dir, path)
+      return stampOf(file.info) === stampOf(info) && (await file.crc(this.#pause)) === crc && !file.hasChanged()
+    } catch {
+      // The packing reports a file that has changed or cannot be read.
+      return false
+    }
   }
 
   *#reuse(groupEntries: GroupEntry[], group: PackedGroup, cachedGroup: PackedGroup): Generator<Buffer> {
@@ -205,6 +221,7 @@ export class GroupPacker {
     yield* compressLongEntries(entryHeader({ path, type: 'file', sizeBytes: info.size }, info), content(file.chunks()))
     if (length !== info.size) throw new ChangedError(path)
     if (file.hasChanged() && (await file.crc(this.#pause)) !== crc) throw new ChangedError(path)
+    group.contentCrc = crc
     this.#noteGrowth(file)
     this.#count([{ path, type: 'file', info }])
     addSecrets(group, dir, path, search?.secrets)
@@ -330,8 +347,7 @@ class SourceFile implements Disposable {
   }
 
   /** Returns fewer than `length` bytes only at the end of the file. */
-  read(at: number, length: number): Buffer {
-    const bytes = Buffer.allocUnsafe(length)
+  read(at: number, length: number, bytes: Buffer = Buffer.allocUnsafe(length)): Buffer {
     let totalRead = 0
     for (let bytesRead = -1; bytesRead !== 0 && totalRead < length; totalRead += bytesRead)
       bytesRead = readSync(this.#fd, bytes, totalRead, length - totalRead, at + totalRead)
@@ -340,16 +356,17 @@ class SourceFile implements Disposable {
 
   async crc(pause: ReturnType<typeof pacer>): Promise<number> {
     let crc = 0
-    for (const chunk of this.chunks()) {
+    for (const chunk of this.chunks(Buffer.allocUnsafe(CHUNK_BYTES))) {
       crc = addCrc(crc, chunk)
       await pause()
     }
     return crc
   }
 
-  *chunks(): Generator<Buffer> {
+  /** @param buffer the memory of all chunks, for a caller that keeps none */
+  *chunks(buffer?: Buffer): Generator<Buffer> {
     const { size } = this.info
-    for (let at = 0; at < size; at += CHUNK_BYTES) yield this.read(at, Math.min(CHUNK_BYTES, size - at))
+    for (let at = 0; at < size; at += CHUNK_BYTES) yield this.read(at, Math.min(CHUNK_BYTES, size - at), buffer)
   }
 
   [Symbol.dispose](): void {
