@@ -22,10 +22,11 @@ export interface GroupedArchive {
 
 /**
  * Finds the groups in an archive. One that was compressed as a single stream, not in independent segments, has none.
+ * @param sizeBytes the size of the archive, which other bytes may follow
  */
-export async function readGroups(file: string): Promise<GroupedArchive> {
+export async function readGroups(file: string, sizeBytes: number): Promise<GroupedArchive> {
   await using handle = await open(file)
-  const end = (await handle.stat()).size - FRAME_END.length
+  const end = sizeBytes - FRAME_END.length
   const buffer = Buffer.allocUnsafe(CHUNK_BYTES + LOOKAHEAD_BYTES)
   const groups: GroupedArchive['groups'] = new Map()
   let start = FRAME_START.length

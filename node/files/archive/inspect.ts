@@ -8,7 +8,7 @@ import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib } from './limits.ts'
 import { shownName } from './byte-names.ts'
 import { type ArchiveEntry, ArchiveTree, type EntryType, trimPath } from './names.ts'
-import { readTar } from './read-tar.ts'
+import { type ArchiveSource, readTar } from './read-tar.ts'
 import type { TarHeader } from './tar-header.ts'
 
 export interface InspectOptions extends Partial<ArchiveLimits> {
@@ -58,11 +58,16 @@ export async function inspectArchive(file: string, options: InspectOptions = {})
 }
 
 /**
- * Checks the archive's size and digest, and returns a scan to which the caller adds the entries.
+ * Checks a file's size and digest, and returns a scan to which the caller adds the entries. A stream must check both
+ * itself.
  * @throws ArchiveError digest, tooLarge
  */
-export async function beginScan(file: string, options: InspectOptions): Promise<ArchiveScan> {
-  const { maxBytes = ARCHIVE_LIMITS.maxBytes, maxEntries = ARCHIVE_LIMITS.maxEntries, sha256, unsafe } = options
+export async function beginScan(archive: ArchiveSource, options: InspectOptions): Promise<ArchiveScan> {
+  if (typeof archive === 'string') await checkFile(archive, options)
+  return new ArchiveScan(options.maxEntries ?? ARCHIVE_LIMITS.maxEntries, options.unsafe ?? 'refuse')
+}
+
+async function checkFile(file: string, { maxBytes = ARCHIVE_LIMITS.maxBytes, sha256 }: InspectOptions): Promise<void> {
   const { size } = await stat(file)
   if (size > maxBytes)
     throw new ArchiveError(
@@ -75,7 +80,6 @@ export async function beginScan(file: string, options: InspectOptions): Promise<
       ArchiveErrorCode.digest,
       `the archive's SHA-256 is ${actualSha256}, but ${sha256} was expected`
     )
-  return new ArchiveScan(maxEntries, unsafe ?? 'refuse')
 }
 
 /** The entry of a header, or undefined for types that are not unpacked. */

@@ -1,6 +1,5 @@
 /** Decompresses an archive and reads its entries one after the other, within limits. */
 import { createReadStream } from 'node:fs'
-import { pipeline } from 'node:stream/promises'
 import { constants } from 'node:zlib'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { formatMib, WINDOW_LOG_MAX } from './limits.ts'
@@ -23,6 +22,9 @@ const CHUNK_BYTES = 1024 * 1024
 
 const MAX_TRAILER_BYTES = 256 * 1024
 
+/** The path of an archive, or its tar stream. An error at the end of the stream fails the reading too. */
+export type ArchiveSource = string | AsyncIterable<Buffer>
+
 /** One entry of an archive. Any unread content is skipped. */
 export interface TarEntry extends TarHeader {
   content: () => AsyncGenerator<Buffer>
@@ -37,23 +39,34 @@ type PlacedEntry = TarEntry & { contentOffset: number }
  * @throws ArchiveError tooLarge, damaged, or any error from `onEntry`
  */
 export async function readTar(
-  file: string,
+  archive: ArchiveSource,
   { maxUnpackedBytes, signal }: { maxUnpackedBytes: number; signal?: AbortSignal | undefined },
   onEntry: (entry: PlacedEntry) => Promise<void> | void
 ): Promise<Buffer> {
-  const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }
-  const zstd = decompressZstd({ params, chunkSize: CHUNK_BYTES })
-  const read = async (source: AsyncIterable<Buffer>): Promise<Buffer> =>
-    await readEntries(source, maxUnpackedBytes, onEntry)
+  async function* untilAborted(): AsyncGenerator<Buffer> {
+    for await (const chunk of typeof archive === 'string' ? tarStreamOfFile(archive) : archive) {
+      signal?.throwIfAborted()
+      yield chunk
+    }
+  }
   try {
-    return await pipeline(createReadStream(file, { highWaterMark: CHUNK_BYTES }), zstd, read, { signal })
+    return await readEntries(untilAborted(), maxUnpackedBytes, onEntry)
   } catch (cause) {
     if (cause instanceof ArchiveError || signal?.aborted === true) throw cause
     throw invalidArchiveError((cause as Error).message, cause)
   }
 }
 
-/** Like `readTar`, for bytes that are not compressed. */
+/** Decompresses the bytes of an archive. */
+export function tarStreamOf(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  return decompressZstd({ params: { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }, chunkSize: CHUNK_BYTES })(bytes)
+}
+
+export async function* tarStreamOfFile(file: string): AsyncGenerator<Buffer> {
+  yield* tarStreamOf(createReadStream(file, { highWaterMark: CHUNK_BYTES }))
+}
+
+/** Like `readTar`, but errors of the source and of `onEntry` pass unchanged. */
 export async function readEntries(
   source: AsyncIterable<Buffer>,
   maxUnpackedBytes: number,

@@ -6,7 +6,7 @@ import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { type ArchiveContents, beginScan, type InspectOptions } from './inspect.ts'
 import { ARCHIVE_LIMITS, formatMib } from './limits.ts'
 import { trimPath } from './names.ts'
-import { readTar } from './read-tar.ts'
+import { type ArchiveSource, readTar } from './read-tar.ts'
 import { EntryWriter } from './write-entries.ts'
 
 export interface UnpackedContents extends ArchiveContents {
@@ -22,6 +22,8 @@ export interface UnpackOptions extends InspectOptions {
   maxDataBytes?: number
   /** Whether to keep the archive's modes, minus write permission for group and others. @default false */
   keepsModes?: boolean
+  /** Whether the caller will sync the files, which then begins while large ones are written. @default false */
+  isDurable?: boolean
   /** Called with the bytes that follow the end of the tar stream. */
   onTrailer?: (trailer: Buffer) => void
 }
@@ -33,17 +35,17 @@ export interface UnpackOptions extends InspectOptions {
  * @throws ArchiveError digest, tooLarge, damaged, unsafe, destination
  */
 export async function unpackArchive(
-  file: string,
+  archive: ArchiveSource,
   dest: string,
   options: UnpackOptions = {}
 ): Promise<UnpackedContents> {
   const { signal, unsafe, maxUnpackedBytes = ARCHIVE_LIMITS.maxUnpackedBytes, maxDataBytes = Infinity } = options
-  const scan = await beginScan(file, options)
+  const scan = await beginScan(archive, options)
   const { contents } = scan
   await mkdir(dest).catch((cause: unknown) => {
     throw destinationError(dest, cause)
   })
-  const writer = new EntryWriter(dest, unsafe === 'leaveOut', options.keepsModes)
+  const writer = new EntryWriter(dest, unsafe === 'leaveOut', options.keepsModes, options.isDurable)
   const fail = (error: unknown): never => {
     throw error instanceof ArchiveError || signal?.aborted === true ? error : destinationError(dest, error)
   }
@@ -53,7 +55,7 @@ export async function unpackArchive(
     await chmod(dest, 0o755).catch((error: unknown) => {
       if (unsafe !== 'leaveOut') throw error
     })
-    const trailer = await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
+    const trailer = await readTar(archive, { maxUnpackedBytes, signal }, async (entry) => {
       scan.add(entry)
       const mode = (entry.mode & 0o755) | 0o400
       if (!contents.positions.has(position++)) return

@@ -1,6 +1,7 @@
 /** Writes the validated entries of an archive into a new folder, on any kind of file system. */
 import { copyFile } from 'node:fs/promises'
 import { posix } from 'node:path'
+import { EarlySync } from '../../core/disk/early-sync.ts'
 import { type FileCall, pooledCall, createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { bytesOf, pathIn, percentEncodePath, shownName } from './byte-names.ts'
 import { entryOf } from './inspect.ts'
@@ -24,6 +25,7 @@ const MAX_SMALL_BYTES = 1024 * 1024
  * Never follows or overwrites an existing path. Folders and executables get mode 0755, and other files 0644.
  * @param isLenient whether to work around names and links that the file system rejects, instead of throwing
  * @param keepsModes whether to use the modes from the archive instead
+ * @param isDurable whether to begin syncing large files while they are written
  */
 export class EntryWriter {
   /** One message for each symlink that the file system does not support. */
@@ -35,13 +37,15 @@ export class EntryWriter {
   readonly #dest: string
   readonly #isLenient: boolean
   readonly #keepsModes: boolean
+  readonly #isDurable: boolean
   /** Maps the archive paths of folders and renamed files to their paths on disk, relative to `dest`. */
   readonly #diskPaths = new Map<string, string>([['', '']])
 
-  constructor(dest: string, isLenient: boolean, keepsModes = false) {
+  constructor(dest: string, isLenient: boolean, keepsModes = false, isDurable = false) {
     this.#dest = dest
     this.#isLenient = isLenient
     this.#keepsModes = keepsModes
+    this.#isDurable = isDurable
   }
 
   /** The total size of the files, excluding sparse holes. */
@@ -86,7 +90,9 @@ export class EntryWriter {
     const mode = this.#keepsModes ? raw.mode : raw.isExecutable ? 0o755 : 0o644
     const fd = await this.#createEntry(path, async (diskPath) => await fsCall('open', diskPath, 'wx'))
     try {
-      this.#dataBytes += await writeSparse(fsCall, fd, raw.content())
+      const isSynced = this.#isDurable && raw.sizeBytes > MAX_SMALL_BYTES
+      await using sync = isSynced ? new EarlySync(pathIn(this.#dest, this.#diskPathOf(path))) : undefined
+      this.#dataBytes += await writeSparse(fsCall, fd, raw.content(), sync)
       await this.#setMode(async () => await fsCall('fchmod', fd, mode))
     } finally {
       await fsCall('close', fd)
@@ -169,13 +175,19 @@ const MIN_HOLE_BYTES = 4096
  * Writes a sparse file, skipping all-zero blocks, so that it takes no more disk space than the original. Resolves with
  * the number of bytes outside holes.
  */
-async function writeSparse(fsCall: FileCall, fd: number, chunks: AsyncIterable<Buffer>): Promise<number> {
+async function writeSparse(
+  fsCall: FileCall,
+  fd: number,
+  chunks: AsyncIterable<Buffer>,
+  sync: EarlySync | undefined
+): Promise<number> {
   let length = 0
   let written = 0
   for await (const chunk of chunks) {
     for (const { start, end } of dataRanges(chunk)) {
       for (let at = start; at < end; ) at += await fsCall('writev', fd, [chunk.subarray(at, end)], length + at)
       written += end - start
+      sync?.wrote(end - start)
     }
     length += chunk.length
   }

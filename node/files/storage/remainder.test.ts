@@ -1,8 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { zstdDecompressSync } from 'node:zlib'
+import { buffer } from 'node:stream/consumers'
 import { streamPair } from '@libp2p/utils'
 import test from 'ava'
 import type { Blob } from '../../../protocol/messages/messages.ts'
@@ -64,8 +63,8 @@ test("a result is rebuilt from the requester's copy, and only its other bytes ar
     t.is(Math.round(sizeBytes / 1e5), 15)
     return blobs.path(sha256)
   }
-  const request = { job: JOB, attempt: 1, ...archive, holder: 'anna', maxStreamBytes: 1e8, download, signal }
-  const rebuilt = await remaindersOf(mine).rebuild(request, async (file) => zstdDecompressSync(readFileSync(file)))
+  const request = { job: JOB, attempt: 1, ...archive, holder: 'anna', download, signal }
+  const rebuilt = await remaindersOf(mine).rebuild(request, buffer)
   t.true(rebuilt?.equals(tar))
   await level.close()
 })

@@ -4,7 +4,7 @@
  * Compressed, it has the length of its plan, the plan as JSON, and the rest of the stream.
  */
 import { createHash, type Hash, randomUUID } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
+import { createWriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -14,8 +14,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import type { Clock } from '../../core/clock.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
-import { ByteReader, readTar } from '../archive/read-tar.ts'
-import { decompressZstd } from '../archive/zstd.ts'
+import { ByteReader, readTar, tarStreamOfFile } from '../archive/read-tar.ts'
 import { type Dialler, requestTransferJson } from '../transfer/ask.ts'
 import { attemptOwner, type BlobStore } from '../transfer/blobs.ts'
 import type { RebuildOptions } from '../transfer/output-fetcher.ts'
@@ -69,13 +68,13 @@ export class Remainders {
       return null
     await using file = this.#tempFile()
     const hash = createHash('sha256')
-    await compress(withoutGaps(archive, gaps, hash), file.path, signal)
+    await compress(withoutGaps(archive, gaps, hash, signal), file.path, signal)
     return { ...(await blobs.copyIn(file.path, owner, clock.wallMs())), streamSha256: hash.digest('hex') }
   }
 
-  /** On the requester: calls `use` with an archive of the same stream. Resolves with undefined if that saves nothing. */
-  async rebuild<T>(options: RebuildOptions, use: (archive: string) => Promise<T>): Promise<T | undefined> {
-    const { self, network, blobs, saved } = this.#options
+  /** On the requester: calls `use` with the result's tar stream. Resolves with undefined if that saves nothing. */
+  async rebuild<T>(options: RebuildOptions, use: (tar: AsyncIterable<Buffer>) => Promise<T>): Promise<T | undefined> {
+    const { self, network, saved } = this.#options
     const { job, attempt, sha256, worker, holder, signal } = options
     if (holder === self || options.sizeBytes < MIN_SAVED_BYTES) return undefined
     return await saved.stores.withStore(job, async (store) => {
@@ -84,13 +83,13 @@ export class Remainders {
       const request = { kind: 'remainder', job, attempt, sha256, worker, copiedAt } as const
       const offer = Offer.parse(await requestTransferJson(network, holder, request, signal))
       if (offer === null || offer.sizeBytes > options.sizeBytes) return undefined
-      if (offer.sizeBytes + options.sizeBytes > (await usableBytes(blobs.dir))) return undefined
       const remainder = await options.download({ sha256: offer.sha256, sizeBytes: offer.sizeBytes })
-      await using file = this.#tempFile()
-      const hash = createHash('sha256')
-      await compress(hashed(withGaps(remainder, store), hash, options.maxStreamBytes), file.path, signal)
-      if (hash.digest('hex') !== offer.streamSha256) throw new Error('the backup does not complete the result')
-      return await use(file.path)
+      async function* verified(streamSha256: string): AsyncGenerator<Buffer> {
+        const hash = createHash('sha256')
+        yield* hashed(withGaps(remainder, store), hash, signal)
+        if (hash.digest('hex') !== streamSha256) throw new Error('the backup does not complete the result')
+      }
+      return await use(verified(offer.streamSha256))
     })
   }
 
@@ -130,12 +129,12 @@ async function findGaps(
   return gaps
 }
 
-async function* withoutGaps(archive: string, gaps: Gaps, hash: Hash): AsyncGenerator<Buffer> {
+async function* withoutGaps(archive: string, gaps: Gaps, hash: Hash, signal: AbortSignal): AsyncGenerator<Buffer> {
   const plan = Buffer.from(JSON.stringify(gaps))
   const length = Buffer.alloc(4)
   length.writeUInt32BE(plan.length)
   yield* [length, plan]
-  await using stream = new ByteReader(hashed(decompress(archive), hash))
+  await using stream = new ByteReader(hashed(tarStreamOfFile(archive), hash, signal))
   let at = 0
   for (const [offset, size] of gaps) {
     yield* stream.take(offset - at)
@@ -146,7 +145,7 @@ async function* withoutGaps(archive: string, gaps: Gaps, hash: Hash): AsyncGener
 }
 
 async function* withGaps(remainder: string, store: DiskStore): AsyncGenerator<Buffer> {
-  await using stream = new ByteReader(decompress(remainder))
+  await using stream = new ByteReader(tarStreamOfFile(remainder))
   const planBytes = (await stream.read(4)).readUInt32BE()
   if (planBytes > MAX_PLAN_BYTES) throw new Error('its plan is too long')
   let at = 0
@@ -158,18 +157,12 @@ async function* withGaps(remainder: string, store: DiskStore): AsyncGenerator<Bu
   yield* stream.take(Infinity)
 }
 
-async function* hashed(source: AsyncIterable<Buffer>, hash: Hash, maxBytes = Infinity): AsyncGenerator<Buffer> {
-  let bytes = 0
+async function* hashed(source: AsyncIterable<Buffer>, hash: Hash, signal: AbortSignal): AsyncGenerator<Buffer> {
   for await (const chunk of source) {
-    bytes += chunk.length
-    if (bytes > maxBytes) throw new Error('it exceeds --max-result')
+    signal.throwIfAborted()
     hash.update(chunk)
     yield chunk
   }
-}
-
-function decompress(file: string): AsyncGenerator<Buffer> {
-  return decompressZstd({ chunkSize: CHUNK_BYTES })(createReadStream(file, { highWaterMark: CHUNK_BYTES }))
 }
 
 async function compress(source: AsyncIterable<Buffer>, file: string, signal: AbortSignal): Promise<void> {

@@ -90,19 +90,19 @@ export class BlobStore {
   /**
    * Downloads a file unless the owner already has it. `fetch` receives the path of the partial file, which may have
    * data from an earlier try, and completes it. Concurrent calls share one download. The file is durable when this
-   * resolves, so its sources may delete their copies.
+   * resolves, so its sources may delete their copies. If `fetch` has already used the file up, it resolves with `discard`.
    */
   async obtain(
     blob: Blob,
     owner: string,
     wallMs: number,
-    fetch: (partialPath: string) => Promise<void>
+    fetch: (partialPath: string) => Promise<void | 'discard'>
   ): Promise<void> {
     await this.#queues.run(`${blob.sha256} ${owner}`, async () => {
       if (this.sizeOf(blob.sha256, owner) !== undefined) return
       const partialPath = join(this.dir, `${blob.sha256}.${owner.replaceAll('/', '.')}.part`)
-      await fetch(partialPath)
-      await this.adopt(partialPath, blob, owner, wallMs)
+      if ((await fetch(partialPath)) === 'discard') await rm(partialPath, { force: true })
+      else await this.adopt(partialPath, blob, owner, wallMs)
     })
   }
 

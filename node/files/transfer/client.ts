@@ -10,7 +10,7 @@ import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/mes
 import { BlobError } from '../blob/errors.ts'
 import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
-import { fetchFile } from '../blob/fetch-file.ts'
+import { fetchFile, type FetchFileOptions } from '../blob/fetch-file.ts'
 import { parseSetProgress, type SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
@@ -49,6 +49,11 @@ export interface BlobRequest {
   blob: Blob
 }
 
+export interface DownloadListeners extends Pick<FetchFileOptions, 'read'> {
+  /** Called with the length of each chunk that has arrived. */
+  onBytes?: (bytes: number) => void
+}
+
 /** All methods take a signal. They reject with `TransferError` or the signal's reason. */
 export class TransferClient {
   #network: StreamOpener
@@ -69,14 +74,13 @@ export class TransferClient {
    * Fetches a blob into `file` from all holders in parallel, keeping any valid chunks already in it. Resolves once size
    * and digest are verified. A holder that sends corrupt data is reported and not used again. Rejects with
    * `TransferError`. The caller must enforce any size limit.
-   * @param onBytes called with the length of each chunk that has arrived
    */
   async fetchBlob(
     request: BlobRequest,
     holders: PeerId[],
     file: string,
     signal: AbortSignal,
-    onBytes?: (bytes: number) => void
+    { onBytes, read }: DownloadListeners = {}
   ): Promise<void> {
     const { kind, job, attempt, blob } = request
     const isHolder = holders.includes(this.#network.self)
@@ -94,7 +98,7 @@ export class TransferClient {
         this.#onEvent(request, event)
         if (event.type === 'chunk') onBytes?.(event.sizeBytes)
       }
-      await fetchFile({ blob, sources, file, signal, onEvent })
+      await fetchFile({ blob, sources, file, signal, onEvent, read })
     } catch (error) {
       signal.throwIfAborted()
       throw asTransferError(error)

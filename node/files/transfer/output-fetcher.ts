@@ -5,24 +5,21 @@ import type { Effect } from '../../../protocol/effects.ts'
 import type { Blob, JobId, Output, PeerId } from '../../../protocol/messages/messages.ts'
 import { ArchiveError, ArchiveErrorCode } from '../archive/errors.ts'
 import { formatMib } from '../archive/limits.ts'
+import { type ArchiveSource, tarStreamOf } from '../archive/read-tar.ts'
 import type { Clock } from '../../core/clock.ts'
 import { diskSpace } from '../../core/disk/disk-space.ts'
 import { deadline } from '../../core/waiting.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { BlobStore } from './blobs.ts'
-import type { TransferClient } from './client.ts'
+import type { DownloadListeners, TransferClient } from './client.ts'
 import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
 import { type JobFiles, type JobRecord, type UnpackedOutput, isSingleOutput } from './job-files.ts'
 import type { RemainderRequest } from './wire.ts'
-import {
-  logNumberOf,
-  MAX_SPARSE_RATIO,
-  outputFolderName,
-  type UnpackedFolder,
-  unpackToNewFolder
-} from './output-folder.ts'
+import { logNumberOf, outputFolderName, type UnpackedFolder, unpackToNewFolder } from './output-folder.ts'
 
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
+
+type Unpack = (archive: ArchiveSource) => Promise<UnpackedFolder>
 
 /** Allowance for archive overhead: an archive of incompressible data is slightly larger than its content. */
 const ARCHIVE_OVERHEAD = 1 / 128
@@ -42,9 +39,8 @@ export const isResultOwner = (owner: string): boolean => owner.endsWith('/result
 /** See `storage/remainder.ts`. */
 export interface RebuildOptions extends Omit<RemainderRequest, 'kind' | 'copiedAt'> {
   holder: PeerId
-  /** The size of the archive, and the limit for its stream. */
+  /** The size of the archive. */
   sizeBytes: number
-  maxStreamBytes: number
   /** Resolves with the path of the remainder. */
   download: (remainder: Blob) => Promise<string>
   signal: AbortSignal
@@ -64,7 +60,7 @@ export interface OutputFetcherOptions {
   /** Completes the result of a job that has restarted or lost workers. */
   reconciler?: { hasLostWorkers(job: JobId): boolean; reconcile(job: JobId, signal: AbortSignal): Promise<void> }
   /** Downloads only what this node's backup lacks of a result. */
-  remainders?: { rebuild<T>(options: RebuildOptions, use: (archive: string) => Promise<T>): Promise<T | undefined> }
+  remainders?: { rebuild(options: RebuildOptions, unpack: Unpack): Promise<UnpackedFolder | undefined> }
   /** The member that has the job's backup, and its lead. */
   rolesOf?: (job: JobId) => { holder: PeerId | undefined; lead: PeerId | undefined }
   emit: EmitTo
@@ -88,7 +84,7 @@ export class OutputFetcher {
   async fetch(effect: FetchResult, output: Output, record: JobRecord, signal: AbortSignal): Promise<FetchedOutput> {
     const { blobs } = this.#options
     const maxBytes = this.#options.maxBytes()
-    const { job, holders, outputs } = effect
+    const { job, outputs } = effect
     const { peer, name, blob } = output
     const existingRow = [...record.unpacked, ...(record.setAside ?? [])].find(
       (each) => each.peer === peer && each.name === name && each.sha256 === blob.sha256 && !each.missing
@@ -114,18 +110,17 @@ export class OutputFetcher {
       if (blob.sizeBytes > maxBytes * (1 + ARCHIVE_OVERHEAD))
         throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result allows ${formatMib(maxBytes)} here`)
       const folder = outputFolderName(output, outputs)
-      const unpack = async (archive: string): Promise<UnpackedFolder> => {
+      const unpack: Unpack = async (archive) => {
         const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
         return await unpackToNewFolder(archive, record.output, folder, firstNumber, maxBytes + NOTES_BYTES)
       }
       const { listing, ...unpackResult } =
         (await this.#completeBackup(effect, output, unpack, signal)) ??
-        (await unpack(await this.#download(effect, output, [...new Set([...holders, peer])], signal)))
+        (await this.#downloadAndUnpack(effect, output, unpack, signal))
       const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
       await this.#options.files.saveListing(job, blob.sha256, listing)
       await this.#saveUnpacked(record, row)
-      if (blob.sizeBytes > MAX_KEPT_ARCHIVE_BYTES || this.#options.keepsArchives === false)
-        await blobs.release(blob.sha256, resultOwner(job))
+      if (!this.#keepsArchive(blob)) await blobs.release(blob.sha256, resultOwner(job))
       return { row, isRetryable: false }
     } catch (error) {
       const isTooLarge = error instanceof ArchiveError && error.code === ArchiveErrorCode.tooLarge
@@ -135,40 +130,72 @@ export class OutputFetcher {
     }
   }
 
-  /** Resolves with the path of the blob. */
-  async #download(effect: FetchResult, output: Output, sources: PeerId[], signal: AbortSignal): Promise<string> {
-    const { client, blobs, clock } = this.#options
+  #keepsArchive({ sizeBytes }: Blob): boolean {
+    return sizeBytes <= MAX_KEPT_ARCHIVE_BYTES && this.#options.keepsArchives !== false
+  }
+
+  /** A large archive is unpacked while it arrives. If that fails, or the download was resumed, it is unpacked after. */
+  async #downloadAndUnpack(
+    effect: FetchResult,
+    output: Output,
+    unpack: Unpack,
+    signal: AbortSignal
+  ): Promise<UnpackedFolder> {
+    const { blobs, clock } = this.#options
+    const { blob, peer } = output
+    let unpacked: UnpackedFolder | undefined
+    const read = async (bytes: AsyncIterable<Buffer>): Promise<void> => {
+      unpacked = await unpack(tarStreamOf(bytes))
+    }
+    try {
+      await blobs.obtain(blob, resultOwner(effect.job), clock.wallMs(), async (partialFile) => {
+        await this.#download(effect, output, [...new Set([...effect.holders, peer])], partialFile, signal, read)
+        return unpacked === undefined || this.#keepsArchive(blob) ? undefined : 'discard'
+      })
+    } catch (error) {
+      // Once the files are in place, the archive is only a spare copy.
+      if (unpacked === undefined) throw error
+    }
+    return unpacked ?? (await unpack(blobs.path(blob.sha256)))
+  }
+
+  async #download(
+    effect: FetchResult,
+    output: Output,
+    sources: PeerId[],
+    file: string,
+    signal: AbortSignal,
+    read?: DownloadListeners['read']
+  ): Promise<void> {
     const { job, attempt } = effect
     const { blob } = output
-    await blobs.obtain(blob, resultOwner(job), clock.wallMs(), async (partialFile) => {
-      await checkDiskSpace(partialFile, blob)
-      const onBytes = this.#progressReporter(effect, output)
-      await client.fetchBlob({ kind: 'blob', job, attempt, blob }, sources, partialFile, signal, onBytes)
-    })
-    return blobs.path(blob.sha256)
+    await checkDiskSpace(file, blob)
+    const listeners = { onBytes: this.#progressReporter(effect, output), read }
+    await this.#options.client.fetchBlob({ kind: 'blob', job, attempt, blob }, sources, file, signal, listeners)
   }
 
   /** Resolves with undefined if the whole archive must be downloaded. */
   async #completeBackup(
     effect: FetchResult,
     output: Output,
-    unpack: (archive: string) => Promise<UnpackedFolder>,
+    unpack: Unpack,
     signal: AbortSignal
   ): Promise<UnpackedFolder | undefined> {
-    const { remainders, rolesOf, blobs, maxBytes, emit } = this.#options
+    const { remainders, rolesOf, blobs, clock, emit } = this.#options
     const { job, attempt } = effect
     const { holder, lead } = rolesOf?.(job) ?? {}
     if (holder === undefined || blobs.sizeOf(output.blob.sha256, resultOwner(job)) !== undefined) return undefined
     await using downloads = new AsyncDisposableStack()
     const download = async (blob: Blob): Promise<string> => {
       downloads.defer(async () => await blobs.release(blob.sha256, resultOwner(job)).catch(() => {}))
-      const file = await this.#download(effect, { ...output, blob }, [holder], signal)
+      await blobs.obtain(blob, resultOwner(job), clock.wallMs(), async (partialFile) => {
+        await this.#download(effect, { ...output, blob }, [holder], partialFile, signal)
+      })
       emit({ event: 'result:remainder', job, attempt, name: output.name, sizeBytes: blob.sizeBytes })
-      return file
+      return blobs.path(blob.sha256)
     }
     const worker = output.peer === lead ? undefined : output.peer
-    const maxStreamBytes = MAX_SPARSE_RATIO * (maxBytes() + NOTES_BYTES)
-    const options = { job, attempt, ...output.blob, holder, worker, maxStreamBytes, download, signal }
+    const options = { job, attempt, ...output.blob, holder, worker, download, signal }
     return await remainders?.rebuild(options, unpack).catch(({ message }: Error) => {
       emit({ event: 'transfer:failed', job, attempt, reason: message })
       return undefined

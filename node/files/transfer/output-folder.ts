@@ -2,6 +2,7 @@
 import { constants, cp, lstat, lutimes, readlink, rm, stat } from 'node:fs/promises'
 import { isAbsolute, join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
+import type { ArchiveSource } from '../archive/read-tar.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { LOG_NAME } from './job-files.ts'
@@ -124,7 +125,7 @@ export interface UnpackedFolder {
  * @param maxBytes the size limit for its files, excluding holes in sparse files
  */
 export async function unpackToNewFolder(
-  archive: string,
+  archive: ArchiveSource,
   parent: string,
   name: string,
   firstNumber = 1,
@@ -185,7 +186,7 @@ export async function fillNewFolder<T>(
 
 /** Unpacks a result into a folder that does not exist yet. */
 export async function unpackInto(
-  archive: string,
+  archive: ArchiveSource,
   tempDir: string,
   maxBytes: number,
   signal?: AbortSignal
@@ -198,6 +199,7 @@ export async function unpackInto(
     ...(signal && { signal }),
     unsafe: 'leaveOut',
     keepsModes: true,
+    isDurable: true,
     onTrailer: (trailer) => (writtenOutside = writtenOutsideOf(trailer))
   })
   const reason = await summarizeMissing(tempDir, leftOut)

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
-import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { createHash, randomBytes } from 'node:crypto'
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -8,6 +8,9 @@ import type { Report } from '../../../protocol/inputs.ts'
 import type { Blob } from '../../../protocol/messages/messages.ts'
 import { rawTar, writeArchive } from '../archive/_tar.ts'
 import { packDirectory } from '../archive/pack.ts'
+import { WholeFile } from '../blob/chunker.ts'
+import { fetchFile } from '../blob/fetch-file.ts'
+import { LocalSource } from '../blob/source.ts'
 import { systemClock } from '../../core/clock.ts'
 import { openStore } from '../../core/store/store.ts'
 import { BlobStore } from './blobs.ts'
@@ -493,6 +496,34 @@ test('the late files of a job that was retried stay out of the folder of the ret
   t.deepEqual(await readdir(output), [])
   t.is(await readFile(`${output}-lost-${JOB}/b/rows`, 'utf8'), 'half')
 })
+
+for (const keepsArchives of [true, false])
+  test(`a result is unpacked once, and only if it is verified, if archives are ${keepsArchives ? '' : 'not '}kept`, async (t) => {
+    const { parts, reported, files, dir, blobs } = await setUp(t)
+    const content = randomBytes(5_000_000)
+    const right = writeArchive(join(dir, 'right'), rawTar([{ path: 'model.pt', content }]))
+    const wrong = writeArchive(join(dir, 'wrong'), rawTar([{ path: 'model.pt', content: randomBytes(content.length) }]))
+    const blob = { sha256: await digestOfFile(right), sizeBytes: (await stat(right)).size }
+    const output = join(dir, 'out')
+    await files.create({ job: JOB, output, archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
+    const collect = async (served: string): Promise<Report> => {
+      const sources = [new LocalSource('b', async () => new WholeFile(served, blob), true)]
+      const fetchBlob: TransferClient['fetchBlob'] = async (_, __, file, signal, listeners) =>
+        await fetchFile({ blob, sources, file, signal, read: listeners?.read })
+      const report = reported()
+      const outputs = [{ peer: 'b', name: 'b', blob }]
+      const log = { sha256: '', sizeBytes: 0 }
+      const collector = new Collector({ ...parts, keepsArchives, client: { fetchBlob } as TransferClient })
+      collector.fetch({ type: 'fetchResult', job: JOB, attempt: 1, log, holders: [], outputs })
+      return await report
+    }
+    t.like(await collect(wrong), { missing: [{ peer: 'b' }] })
+    t.false((await readdir(output)).some((name) => name.includes('b')))
+    t.like(await collect(right), { missing: [], isFinal: true })
+    t.true((await readFile(join(output, 'b', 'model.pt'))).equals(content))
+    t.false((await readdir(output)).includes('b-2'))
+    t.deepEqual(await readdir(blobs.dir), keepsArchives ? [blob.sha256] : [])
+  })
 
 test('a result is downloaded whole if it cannot be rebuilt from the backup', async (t) => {
   const { parts, reported, files, dir, offer } = await setUp(t)

@@ -1,11 +1,13 @@
-import { appendFile, copyFile, readFile, stat, writeFile } from 'node:fs/promises'
+import { appendFile, copyFile, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import test from 'ava'
 import { fetchFile } from '../blob/fetch-file.ts'
 import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
 import { BlobKind } from '../blob/wire.ts'
 import { allowAll, blobs, bytes, folder, JOB, refuseAll, startNetwork } from './_network.ts'
+import type { DownloadListeners } from './client.ts'
 import { outputFolderName } from './output-folder.ts'
 import { UsageFeed } from '../../core/usage/feed.ts'
 import { Meter } from '../../core/usage/meter.ts'
@@ -106,6 +108,41 @@ test.serial('a holder that sends wrong bytes is replaced, and never believed alo
     client.fetchBlob({ kind: 'blob', job: JOB, attempt: 1, blob }, [liar!], join(await folder(t), 'part'), quiet()),
     { code: 'digest' }
   )
+})
+
+test.serial('a reader gets a large file while it arrives, and an error at the end of a wrong one', async (t) => {
+  t.plan(7)
+  const { store, add } = await blobs(t)
+  const { client, servers, events } = await startNetwork(t, [{ blobs: store }])
+  const content = bytes(40_000_000)
+  const blob = await add(content, OWNER)
+  const fetch = async (file: string, listeners: DownloadListeners): Promise<void> =>
+    await client.fetchBlob({ kind: 'blob', job: JOB, attempt: 1, blob }, [servers[0]!.self], file, quiet(), listeners)
+  const dir = await folder(t)
+  const chunks: Buffer[] = []
+  const arrivedAtRead: number[] = []
+  let arrived = 0
+  await fetch(join(dir, 'right'), {
+    onBytes: (length) => (arrived += length),
+    async read(arriving) {
+      for await (const chunk of arriving) {
+        chunks.push(chunk)
+        arrivedAtRead.push(arrived)
+      }
+    }
+  })
+  t.true(Buffer.concat(chunks).equals(content))
+  t.true(arrivedAtRead[0]! < content.length)
+
+  await fetch(join(dir, 'unread'), { read: () => Promise.reject(new Error('the reader fails')) })
+  t.true((await readFile(join(dir, 'unread'))).equals(content))
+
+  await writeFile(store.path(blob.sha256), 'spoiled', { flag: 'r+' })
+  const read = async (arriving: AsyncIterable<Buffer>) =>
+    void (await t.throwsAsync(buffer(arriving), { code: 'digest' }))
+  await t.throwsAsync(fetch(join(dir, 'wrong'), { read }), { code: 'digest' })
+  t.like(events, [{ event: 'transfer:liar', peer: servers[0]!.self }])
+  t.deepEqual(await readdir(dir), ['right', 'unread'])
 })
 
 test.serial('a holder that offers more than was agreed is refused before its bytes', async (t) => {

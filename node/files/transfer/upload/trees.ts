@@ -15,6 +15,7 @@ import { nameOf, pathIn } from '../../archive/byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from '../../archive/errors.ts'
 import { groupListOf, lengthOf, type ListedGroup } from '../../archive/patch/group-list.ts'
 import { type GroupedArchive, readGroups } from '../../archive/groups.ts'
+import type { ArchiveContents } from '../../archive/inspect.ts'
 import { ARCHIVE_LIMITS, limitsFor } from '../../archive/limits.ts'
 import { stampOf } from '../../archive/pack-cache.ts'
 import { moveEntries, unpackArchive } from '../../archive/unpack.ts'
@@ -50,7 +51,11 @@ export interface TreeRequest {
 export interface TreeUnpackRequest extends TreeRequest {
   /** The verified archive. */
   file: string
+  /** Set if the whole archive has already been unpacked, to `unpackedDirIn(scratch)`. */
+  unpacked?: ArchiveContents | undefined
 }
+
+export const unpackedDirIn = (scratch: string): string => join(scratch, 'unpacked')
 
 export interface TreePatchRequest extends TreeRequest {
   /**
@@ -62,8 +67,10 @@ export interface TreePatchRequest extends TreeRequest {
   exchange: <T>(receive: (channel: Channel) => Promise<T>) => Promise<T | undefined>
 }
 
-export interface Tree extends TreeStats, GroupLayout {
+export interface Tree extends TreeStats, Omit<GroupLayout, 'groups'> {
   requester: PeerId
+  /** The job does not wait for these. Undefined if the archive could not be read. */
+  groups: Promise<GroupLayout['groups'] | undefined>
   /** Contains `archive` and `patch`, and also `files` while no job uses the tree. */
   folder: string
 }
@@ -77,7 +84,7 @@ interface GroupLayout {
   usedAt?: number
 }
 
-type IdleTree = Tree & { usedAt: number }
+type IdleTree = Omit<Tree, 'groups'> & GroupLayout & { usedAt: number }
 
 export class TreeCache {
   readonly #dir: string
@@ -113,7 +120,7 @@ export class TreeCache {
         return undefined
       }
       const stats = await moveIntoWorkDir(workDir, join(folder, 'files'), archive.sizeBytes)
-      return { ...stats, ...layout, requester, folder }
+      return { ...stats, ...layout, groups: Promise.resolve(layout.groups), requester, folder }
     })
   }
 
@@ -132,18 +139,21 @@ export class TreeCache {
     const { requester, file, workDir, scratch, signal, onMiss } = job
     const { size } = await stat(file)
     const limits = { ...limitsFor(size), signal }
-    const after = await readGroups(file)
-    const unpacked = join(scratch, 'unpacked')
+    const unpacked = unpackedDirIn(scratch)
     const folder = join(scratch, 'tree')
-    const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
-    if (!isUpdated) await rm(unpacked, { recursive: true, force: true })
-    const fullUnpack = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
+    const archive = join(folder, 'archive')
+    await mkdir(folder)
+    await link(file, archive).catch(() => this.#lent.delete(job))
+    const groups = readGroups(archive, size).then((read) => read.groups, onMiss)
+    let fullUnpack = job.unpacked
+    if (fullUnpack === undefined && !(await this.#update(await groups, job, limits, unpacked).catch(onMiss))) {
+      await rm(unpacked, { recursive: true, force: true })
+      fullUnpack = await unpackArchive(file, unpacked, limits)
+    }
     const stats = await moveIntoWorkDir(workDir, unpacked, size)
     // Do not cache the tree if two groups contain the same directory: an update could not tell when to remove it.
     if (fullUnpack !== undefined && fullUnpack.entries.length !== stats.entries) this.#lent.delete(job)
-    await mkdir(folder)
-    await link(file, join(folder, 'archive')).catch(() => this.#lent.delete(job))
-    return { ...stats, requester, groups: after.groups, archiveBytes: size, patchBytes: 0, folder }
+    return { ...stats, requester, groups, archiveBytes: size, patchBytes: 0, folder }
   }
 
   /** Moves a tree to `folder`, and updates its files there. */
@@ -184,13 +194,14 @@ export class TreeCache {
 
   /** Creates `dest` with the archive's files by updating a cached tree. Returns false if no tree is similar enough. */
   async #update(
-    after: GroupedArchive,
-    { requester, scratch }: TreeUnpackRequest,
+    groups: GroupLayout['groups'] | undefined,
+    { requester, scratch, file }: TreeUnpackRequest,
     limits: ReturnType<typeof limitsFor>,
     dest: string
   ): Promise<boolean> {
-    const isSimilar = ({ groups }: Tree): boolean =>
-      [...groups.keys()].filter((digest) => after.groups.has(digest)).length > groups.size / 2
+    if (groups === undefined) return false
+    const isSimilar = (tree: IdleTree): boolean =>
+      [...tree.groups.keys()].filter((digest) => groups.has(digest)).length > tree.groups.size / 2
     const base = this.#idle.find((tree) => tree.requester === requester && isSimilar(tree))
     if (base === undefined) return false
     const baseDir = join(scratch, 'base')
@@ -198,7 +209,12 @@ export class TreeCache {
     this.#take(base, baseDir)
     try {
       await checkUnchanged(files, base)
-      await updateTree(files, { ...limits, before: archiveIn(baseDir, base), after, scratch: baseDir })
+      await updateTree(files, {
+        ...limits,
+        before: archiveIn(baseDir, base),
+        after: { file, groups },
+        scratch: baseDir
+      })
       await rename(files, dest)
       return true
     } finally {
@@ -209,12 +225,13 @@ export class TreeCache {
 
   /** Returns a tree to the cache. Call it once all of the job's processes have exited. */
   async giveBack(job: TreeRequest, tree: Tree, nowAt: number): Promise<void> {
-    if (!this.#lent.delete(job)) return
+    const groups = await tree.groups
+    if (!this.#lent.delete(job) || groups === undefined) return
     const folder = join(this.#dir, `tree-${randomUUID()}`)
     await mkdir(this.#dir, { recursive: true, mode: 0o700 })
     await rename(job.workDir, join(tree.folder, 'files'))
     await rename(tree.folder, folder)
-    this.#idle.unshift({ ...tree, folder, usedAt: tree.usedAt ?? nowAt })
+    this.#idle.unshift({ ...tree, groups, folder, usedAt: tree.usedAt ?? nowAt })
   }
 
   get folders(): string[] {
@@ -251,7 +268,7 @@ export class TreeCache {
   }
 }
 
-function diskBytesOf({ diskBytes, archiveBytes, patchBytes }: Tree): number {
+function diskBytesOf({ diskBytes, archiveBytes, patchBytes }: IdleTree): number {
   return diskBytes + archiveBytes + patchBytes
 }
 

@@ -3,18 +3,20 @@ import { appendFile, chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { Feature } from '../../../../protocol/fit/features.ts'
-import { beginScan } from '../../../files/archive/inspect.ts'
+import { type ArchiveContents, beginScan } from '../../../files/archive/inspect.ts'
 import { limitsFor } from '../../../files/archive/limits.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
+import { type ArchiveSource, tarStreamOf } from '../../../files/archive/read-tar.ts'
 import { moveEntries, unpackArchive } from '../../../files/archive/unpack.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
-import type { TransferClient } from '../../../files/transfer/client.ts'
+import type { DownloadListeners, TransferClient } from '../../../files/transfer/client.ts'
 import { markAsStderr } from '../../../files/logs/log-marks.ts'
 import { LOST_NOTE } from '../../../files/transfer/result-notes.ts'
 import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
+import { type TreeUnpackRequest, unpackedDirIn } from '../../../files/transfer/upload/trees.ts'
 import type { LeaseContext } from './context.ts'
 import { finalLog } from '../../../files/logs/sparse-log.ts'
 
@@ -126,13 +128,21 @@ export class LeaseFiles extends ResultFiles {
     const file = join(folder, 'archive')
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
+    let ms = 1
+    let unpacked: ArchiveContents | undefined
+    const listeners: DownloadListeners = {
+      onBytes: () => (ms = Math.max(1, clock.monoMs() - startMono)),
+      read: async (bytes) => {
+        unpacked = await this.#unpackWhole(tarStreamOf(bytes), signal)
+      }
+    }
     // The download keeps the valid parts of an archive rebuilt from the cache, so it fetches only the corrupt parts.
     if (upload?.isComplete !== true)
-      await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
-    const ms = Math.max(1, clock.monoMs() - startMono)
+      await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal, listeners)
     // A download from another node has been verified already.
     if (requester === self) await beginScan(file, { sha256: blob.sha256, ...limitsFor(blob.sizeBytes) })
-    await this.#unpack(file, upload !== undefined || (requester === self && this.#sketch !== undefined), signal)
+    const mayCache = upload !== undefined || (requester === self && this.#sketch !== undefined)
+    await this.#fillWorkDir({ file, unpacked }, mayCache, signal)
     await upload?.keep().catch(this.#onCacheError)
     await rm(file, { force: true })
     if ((upload?.reusedBytes ?? 0) > 0) return undefined
@@ -167,19 +177,28 @@ export class LeaseFiles extends ResultFiles {
     return uploadCache?.hasRoomFor(effect.archive) && hasAbility(privileged, 'mounts') ? uploadCache : undefined
   }
 
-  async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
+  async #fillWorkDir(
+    archive: Pick<TreeUnpackRequest, 'file' | 'unpacked'>,
+    mayCache: boolean,
+    signal: AbortSignal
+  ): Promise<void> {
     const { folder: scratch, effect } = this.#options
     const uploadCache = this.#treeCache
     if (mayCache && uploadCache !== undefined) {
-      const paths = { file, workDir: this.workDir, scratch }
+      const paths = { ...archive, workDir: this.workDir, scratch }
       const { requester } = effect
       this.#cacheWorkDir = await uploadCache.unpack({ ...paths, requester, signal, onMiss: this.#onCacheError })
       return
     }
+    if (archive.unpacked === undefined) await this.#unpackWhole(archive.file, signal)
+    await moveEntries(unpackedDirIn(scratch), this.workDir)
+  }
+
+  async #unpackWhole(archive: ArchiveSource, signal: AbortSignal): Promise<ArchiveContents> {
+    const { folder, effect } = this.#options
     // The archive's size was agreed in the Award message that created the lease, and a provider may accept more than
     // the default.
-    await unpackArchive(file, join(scratch, 'unpacked'), { ...limitsFor(effect.archive.sizeBytes), signal })
-    await moveEntries(join(scratch, 'unpacked'), this.workDir)
+    return await unpackArchive(archive, unpackedDirIn(folder), { ...limitsFor(effect.archive.sizeBytes), signal })
   }
 
   /**
