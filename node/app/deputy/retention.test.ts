@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto'
 import { existsSync, globSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Readable } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { scratch } from '../../files/data/_sets.ts'
 import type { ApiClient } from '../http/client.ts'
 import { typedCalls } from '../http/typed-calls.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
+import { joinFiles } from '../remote/joined-files.ts'
 import { footprintOf, SnapshotStore } from '../remote/snapshot-store.ts'
 import type { Snapshots } from '../remote/wire.ts'
 import { Retention } from './retention.ts'
@@ -262,7 +262,7 @@ test('the uploads of ended work make room, and those of waiting work do not', as
   const job = addJob('train', 0, { phase: 'waiting' })
   const store = new SnapshotStore(root)
   await store.open()
-  for (const file of await store.begin(project(45_000))) await store.receive(file, Readable.from(Buffer.alloc(45_000)))
+  await store.receive(joinFiles([{ path: '/dev/zero', maxBytes: 45_000 }], await store.begin(project(45_000))))
   await store.submit(async () => ({ owner: '/v1/jobs/j-train' }))
   node.now = Date.now()
   await retention().admit(footprintOf(project(45_000)))

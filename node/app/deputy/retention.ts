@@ -240,8 +240,7 @@ export class Retention {
         const id = workAt(owner)
         return id === undefined ? 'running' : await this.#work.stateOf(id)
       },
-      this.#now(),
-      upload
+      { now: this.#now(), roomFor: upload }
     )
   }
 

@@ -1,8 +1,9 @@
 /** A program for `power-cut.system.test.ts`: it downloads a result, and prints what the host may then delete. */
-import { createReadStream, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { ACKNOWLEDGED } from '../../core/disk/_disk-model.ts'
 import { entriesBelow } from './entries.ts'
+import { type FileToSend, joinFiles } from './joined-files.ts'
 import { Results } from './results.ts'
 
 const [dir = '', source = ''] = process.argv.slice(2)
@@ -12,8 +13,8 @@ let folder = ''
 const link = {
   root: '/host',
   call: async <T>(_: string, path: string) => (path.startsWith('/earlier') ? [] : entries) as T,
-  read: async (_: string, path: string) =>
-    createReadStream((JSON.parse(decodeURIComponent(path.split('=')[1] ?? '')) as string).replace(folder, source))
+  read: async (_: string, __: string, files?: unknown) =>
+    joinFiles(JSON.parse(String(files).replaceAll(folder, source)) as FileToSend[])
 }
 const results = new Results(link, join(dir, 'records'), { note: () => {}, warn: () => {} })
 folder = await results.hostFolder(output)

@@ -2,24 +2,22 @@
  * Syncs a result directory from the remote host to a local directory. Replaced local files are backed up, never
  * deleted.
  */
-import { createWriteStream, existsSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { rmdir } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import type { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { pathProblem, targetProblem } from '../../files/archive/names.ts'
 import { Backups } from '../../files/tree/backups.ts'
 import { hasLinkAbove, statOf, versionOf } from '../../files/tree/disk.ts'
-import { removeAbandoned, stagingPathIn, type Write, writeTree } from '../../files/tree/writer.ts'
+import { removeAbandoned, stagingPathIn, type Write, type WriteOptions, writeTree } from '../../files/tree/writer.ts'
 import { backupPrefixOf } from '../../workloads/maps/results/result-folder.ts'
 import { bytes, count } from '../format/units.ts'
-import { entryAt } from './entries.ts'
-import { type Entry, PARALLEL_FILES } from './wire.ts'
+import { entryOf } from './entries.ts'
+import { type FileToSend, inBatches, JoinedFiles } from './joined-files.ts'
+import type { Entry, FileEntry } from './wire.ts'
 
 const PROGRESS_MS = 5000
-/** Each batch is synced once, and a download that is killed resumes after the last one. */
-const BATCH_BYTES = 256 << 20
 
 export interface Messages {
   note: (text: string) => void
@@ -36,7 +34,8 @@ interface DownloadOptions extends Messages {
   /** The local destination directory, with symlinks resolved. */
   top: string
   earlier: readonly EarlierResults[]
-  read: (path: string) => Promise<Readable>
+  /** Requests files, which come joined. */
+  read: (files: FileToSend[]) => Promise<Readable>
 }
 
 export class Download {
@@ -67,8 +66,10 @@ export class Download {
       }
       const previousByPath = byPath(previous)
       const toDownload: Entry[] = []
-      for (const entry of entries.filter(({ type }) => type !== 'folder')) {
-        const localEntry = await entryAt(safeLocalPath(root, entry)).catch(() => undefined)
+      for (const entry of entries) {
+        const path = safeLocalPath(root, entry)
+        if (entry.type === 'folder') continue
+        const localEntry = entryAt(path)
         // The user's edit stays in place until the result itself changes.
         const isPresent =
           localEntry !== undefined &&
@@ -86,11 +87,7 @@ export class Download {
 
   async #fetchAll(entries: readonly Entry[], folders: readonly Entry[]): Promise<void> {
     const { top: root, note } = this.#options
-    let totalBytes = 0
-    const batches = Map.groupBy(entries, (entry) =>
-      Math.floor((totalBytes += entry.type === 'file' ? entry.sizeBytes : 0) / BATCH_BYTES)
-    )
-    const size = bytes(totalBytes)
+    const size = bytes(entries.reduce((sum, entry) => sum + (entry.type === 'file' ? entry.sizeBytes : 0), 0))
     if (entries.length > 0) note(`downloading ${count(entries.length, 'file')}, ${size}`)
     const makeWay = async ({ path }: Write, staged: string): Promise<void> => {
       // A map rewrites its summary files in each run.
@@ -98,36 +95,53 @@ export class Download {
         statOf(path)?.size === statOf(staged)?.size && (await versionOf(path)) === (await versionOf(staged))
       if (!isSame) await this.#backUp(path)
     }
-    const options = { makeWay, stagingPath: () => stagingPathIn(root), concurrency: PARALLEL_FILES }
+    const options = { makeWay, stagingPath: () => stagingPathIn(root) }
     const progress = setInterval(() => note(`downloaded ${bytes(this.#receivedBytes)} of ${size}`), PROGRESS_MS)
     const errors: unknown[] = []
     try {
-      for (const batch of batches.size === 0 ? [[]] : batches.values()) {
-        const writes = [...folders, ...batch].map((entry) => this.#writeOf(entry))
-        for (const error of (await writeTree(writes, options)).values()) errors.push(error)
-      }
+      for (const batch of entries.length === 0 ? [[]] : inBatches(entries))
+        for (const error of await this.#fetchBatch([...folders, ...batch], options)) errors.push(error)
     } finally {
       clearInterval(progress)
     }
     if (errors.length > 0) throw errors[0]
   }
 
-  #writeOf(entry: Entry): Write {
-    const path = safeLocalPath(this.#options.top, entry)
-    if (entry.type !== 'file') return { ...entry, path }
-    const create = async (staged: string): Promise<void> => {
-      const content = await this.#options.read(entry.path)
-      content.on('data', (chunk: Buffer) => (this.#receivedBytes += chunk.length))
-      await pipeline(content, createWriteStream(bytesOf(staged), { mode: entry.mode & 0o777 }))
-      if (statOf(staged)?.size !== entry.sizeBytes) throw new Error(`${entry.path} arrived incomplete`)
+  /** Resolves with the errors of the entries that were not written. */
+  async #fetchBatch(entries: readonly Entry[], options: WriteOptions<Write>): Promise<Iterable<unknown>> {
+    const files = entries.filter((entry) => entry.type === 'file')
+    // One more byte shows that a file has grown.
+    const content = await this.#options.read(files.map(({ path, sizeBytes }) => ({ path, maxBytes: sizeBytes + 1 })))
+    try {
+      const joined = new JoinedFiles(content)
+      await joined.header()
+      let fileCount = 0
+      const writes = entries.map((entry): Write => {
+        // `run` has checked the name, and the writer looks for links above it again.
+        const path = join(this.#options.top, entry.path)
+        if (entry.type !== 'file') return { ...entry, path }
+        const index = fileCount++
+        return { ...entry, path, create: async (staged) => await this.#receive(entry, joined, index, staged) }
+      })
+      return (await writeTree(writes, options)).values()
+    } finally {
+      content.destroy()
     }
-    return { ...entry, path, create }
+  }
+
+  async #receive(entry: FileEntry, joined: JoinedFiles, index: number, staged: string): Promise<void> {
+    let sizeBytes = 0
+    await joined.save(index, staged, entry.mode, ({ length }) => {
+      sizeBytes += length
+      this.#receivedBytes += length
+    })
+    if (sizeBytes !== entry.sizeBytes) throw new Error(`${entry.path} arrived incomplete`)
   }
 
   async #backUp(path: string): Promise<void> {
-    if (statOf(path) === undefined) return
+    const localEntry = entryAt(path)
+    if (localEntry === undefined) return
     const name = relative(this.#options.top, path)
-    const localEntry = await entryAt(path)
     // If the host moved this same file to a backup directory, mirror that move. This saves a download and a second
     // copy.
     const hostBackup = this.#options.earlier.find(
@@ -139,6 +153,11 @@ export class Download {
 
 export function byPath(entries: readonly Entry[]): Map<string, Entry> {
   return new Map(entries.map((entry) => [entry.path, entry]))
+}
+
+function entryAt(path: string): Entry | undefined {
+  const info = statOf(path)
+  return info && entryOf(path, info)
 }
 
 function safeLocalPath(root: string, entry: Entry): string {

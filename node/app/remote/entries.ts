@@ -1,14 +1,15 @@
 /** Describes files for a transfer in either direction. */
-import { existsSync } from 'node:fs'
-import { lstat, readdir, readlink, stat } from 'node:fs/promises'
+import { existsSync, lstatSync, type Stats } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
+import { pacer } from '../../core/disk/file-calls.ts'
+import { bytesOf } from '../../files/archive/byte-names.ts'
+import { namesIn, targetOf } from '../../files/tree/disk.ts'
 import type { Entry } from './wire.ts'
 
-export async function entryAt(path: string, followsLink = false): Promise<Entry> {
-  const info = await (followsLink ? stat : lstat)(bytesOf(path))
+export function entryOf(path: string, info: Stats): Entry {
   if (info.isDirectory()) return { type: 'folder', path }
-  if (info.isSymbolicLink()) return { type: 'link', path, target: nameOf(await readlink(bytesOf(path), 'buffer')) }
+  if (info.isSymbolicLink()) return { type: 'link', path, target: targetOf(path) }
   return { type: 'file', path, sizeBytes: info.size, mode: info.mode & 0o777, mtimeMs: Math.round(info.mtimeMs) }
 }
 
@@ -23,13 +24,16 @@ export async function earlierBackupNumbers(folder: string): Promise<number[]> {
 export async function entriesBelow(folder: string): Promise<Entry[]> {
   const entries: Entry[] = []
   const queue = existsSync(folder) ? [''] : []
+  const pause = pacer()
   for (const parent of queue)
-    for (const name of await readdir(bytesOf(join(folder, parent)), 'buffer')) {
-      const path = join(parent, nameOf(name))
-      const entry = await entryAt(join(folder, path))
+    for (const name of namesIn(join(folder, parent))) {
+      await pause()
+      const path = join(parent, name)
+      const info = lstatSync(bytesOf(join(folder, path)))
+      const entry = entryOf(join(folder, path), info)
       // Only here do directories need their modes, and links their times. An upload's ID covers all of its fields.
-      const info = entry.type === 'file' ? undefined : await lstat(bytesOf(entry.path))
-      entries.push({ ...entry, ...(info && { mode: info.mode & 0o777, mtimeMs: info.mtimeMs }), path })
+      const attributes = entry.type === 'file' ? {} : { mode: info.mode & 0o777, mtimeMs: info.mtimeMs }
+      entries.push({ ...entry, ...attributes, path })
       if (entry.type === 'folder') queue.push(path)
     }
   return entries

@@ -1,12 +1,10 @@
 /** `swarm remote-host`, which ssh starts for `--on`. Proxies requests to this machine's node, and transfers files. */
-import { createReadStream } from 'node:fs'
 import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
 import { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { otherClaimant } from '../../core/disk/shared-folder.ts'
-import { bytesOf } from '../../files/archive/byte-names.ts'
 import type { JobSources } from '../../jobs/job.ts'
 import type { Invocation } from '../command/command.ts'
 import { describeFailure } from '../command/errors.ts'
@@ -21,13 +19,13 @@ import { versionOf } from '../http/version.ts'
 import { ApiError } from '../schema/errors.ts'
 import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
+import { type FileToSend, joinFiles } from './joined-files.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
   type Admission,
   type DatasetSnapshot,
   ELSEWHERE,
   type Collected,
-  type FileEntry,
   GREETING,
   type Greeting,
   type Logins,
@@ -98,7 +96,8 @@ export async function serveSession(connection: Duplex, { socket, greeting, reten
   session.setLocalWindowSize(WINDOW_BYTES)
   session.on('error', () => {})
   connection.once('end', () => session.destroy()).once('close', () => session.destroy())
-  const submissions: Array<Promise<void>> = []
+  // These go on after the connection has ended, to record a claim or to keep the files that have arrived.
+  const outlasting: Array<Promise<void>> = []
   session.on('stream', (stream: ServerHttp2Stream, { ':method': method = '', ':path': path = '' }) => {
     stream.on('error', () => {})
     const handled = handle({ socket, store, retention, stream, method, url: new URL(path, 'http://localhost') }).catch(
@@ -107,16 +106,18 @@ export async function serveSession(connection: Duplex, { socket, greeting, reten
         else respond(stream, describeFailure(error), error instanceof ApiError ? error.status : 500)
       }
     )
-    if (SUBMISSION.test(`${method} ${path}`)) submissions.push(handled)
+    const route = `${method} ${path}`
+    if (SUBMISSION.test(route) || route === 'PUT /files') outlasting.push(handled)
   })
   await new Promise((resolve) => session.once('close', resolve))
-  await Promise.all(submissions)
+  await Promise.all(outlasting)
   await store.close()
 }
 
 async function handle(context: RequestContext): Promise<void> {
   const { socket, store, retention, stream, method, url } = context
   const argument: unknown = JSON.parse(url.searchParams.get('json') ?? 'null')
+  const stateOf = async (owner: string): Promise<OwnerState> => await fetchOwnerState(socket, owner)
   switch (`${method} ${url.pathname}`) {
     case 'POST /admission':
       return respond(stream, await retention?.admit(JSON.parse(await bodyOf(stream)) as Admission))
@@ -129,7 +130,7 @@ async function handle(context: RequestContext): Promise<void> {
     case 'POST /collected':
       return respond(stream, await retention?.markCollected(argument as Collected))
     case 'DELETE /snapshots':
-      return respond(stream, await store.sweep(async (owner) => await fetchOwnerState(socket, owner)))
+      return respond(stream, await store.sweep(stateOf, { keepsSpare: true }))
     case 'PUT /copies':
       return respond(
         stream,
@@ -138,17 +139,19 @@ async function handle(context: RequestContext): Promise<void> {
     // With POST, the dataset is deleted.
     case 'GET /copies':
     case 'POST /copies':
-      await store.sweep(async (owner) => await fetchOwnerState(socket, owner))
+      await store.sweep(stateOf)
       return respond(stream, await new DatasetUploads(store).review(argument as string, method === 'POST'))
-    case 'PUT /file':
-      return respond(stream, await store.receive(argument as FileEntry, stream))
+    case 'PUT /files':
+      return respond(stream, await store.receive(stream))
     case 'GET /entries':
       return respond(stream, await entriesBelow(argument as string))
     case 'GET /earlier':
       return respond(stream, await earlierBackupNumbers(argument as string))
-    case 'GET /file':
+    case 'POST /files': {
+      const content = joinFiles(JSON.parse(await bodyOf(stream)) as FileToSend[])
       stream.respond()
-      return await pipeline(createReadStream(bytesOf(argument as string)), stream)
+      return await pipeline(content, stream)
+    }
     case 'POST /attach': {
       const { line, headers } = argument as { line: string; headers: Record<string, string> }
       const fields = Object.entries({ ...headers, ...tokenHeaders(socket) }).map((field) => field.join(': '))

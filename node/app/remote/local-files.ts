@@ -2,31 +2,53 @@
  * Reads the files of an upload. Each is read twice, to hash it and to send it, and programs may write to it in between.
  */
 import { createHash } from 'node:crypto'
-import { constants, createReadStream } from 'node:fs'
-import { lstat, mkdtemp, open, rm } from 'node:fs/promises'
+import {
+  appendFileSync,
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readSync,
+  type Stats,
+  statSync,
+  writeFileSync
+} from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Readable } from 'node:stream'
+import { addAbortSignal, type Readable } from 'node:stream'
+import { pacer } from '../../core/disk/file-calls.ts'
 import { bytesOf, shownName } from '../../files/archive/byte-names.ts'
 import { deletedFileMessage, isGone, unreadableFileError } from '../../files/archive/select.ts'
-import { ChangedError, changeWarning, readChunk } from '../../files/archive/write-tar.ts'
-import { entryAt } from './entries.ts'
+import { ChangedError, changeWarning } from '../../files/archive/write-tar.ts'
+import { UsageError } from '../command/errors.ts'
+import { entryOf } from './entries.ts'
+import { type FileToSend, joinFiles } from './joined-files.ts'
+import type { KnownDigests } from './known-digests.ts'
 import type { Entry, FileEntry } from './wire.ts'
 
 const CHUNK_BYTES = 1 << 20
 
-/** Rejects with ERR_USAGE if the content does not have the entry's digest. */
-export type SendFile = (entry: FileEntry, content: Readable) => Promise<unknown>
+/** Sends joined files, with their entries as the header. Resolves with those whose content had another digest. */
+export type SendFiles = (content: Readable) => Promise<FileEntry[]>
+
+export interface ReadOptions {
+  digests?: KnownDigests | undefined
+  signal?: AbortSignal | undefined
+}
 
 export class LocalFiles {
   readonly #files = new Map<string, FileEntry>()
   readonly #data = new Set<string>()
   readonly #notes: Set<string>
-  readonly #signal: AbortSignal | undefined
+  readonly #options: ReadOptions
+  readonly #buffer = Buffer.allocUnsafe(CHUNK_BYTES)
+  readonly #pause = pacer()
 
-  constructor(notes: Set<string>, signal?: AbortSignal) {
+  constructor(notes: Set<string>, options: ReadOptions) {
     this.#notes = notes
-    this.#signal = signal
+    this.#options = options
   }
 
   /**
@@ -35,12 +57,16 @@ export class LocalFiles {
    */
   async describe(path: string, isData: boolean): Promise<Entry | undefined> {
     if (isData) this.#data.add(path)
+    await this.#pause()
+    this.#options.signal?.throwIfAborted()
     try {
-      const entry = await entryAt(path, isData)
-      if (entry.type !== 'file') return { ...entry, mtimeMs: (await lstat(bytesOf(path))).mtimeMs }
-      return this.#files.get(path) ?? (await this.#hash(path))
+      const info = (isData ? statSync : lstatSync)(bytesOf(path))
+      const entry = entryOf(path, info)
+      if (entry.type !== 'file') return { ...entry, mtimeMs: lstatSync(bytesOf(path)).mtimeMs }
+      const sha256 = this.#options.digests?.get(info)
+      return this.#files.get(path) ?? (sha256 === undefined ? await this.#hash(path) : this.#add(path, info, sha256))
     } catch (error) {
-      if (isData || this.#signal?.aborted) throw error
+      if (isData || this.#options.signal?.aborted) throw error
       if (!isGone(error)) throw unreadableFileError('', path, error)
       return this.#drop(path)
     }
@@ -52,26 +78,39 @@ export class LocalFiles {
   }
 
   /** Sends the part of a file that was hashed, since a log only grows. A rewritten file is sent from a copy. */
-  async send(entry: FileEntry, sendFile: SendFile): Promise<void> {
-    const { path, sizeBytes } = entry
-    const isData = this.#data.has(path)
-    const end = isData ? Infinity : sizeBytes - 1
+  async send(entries: readonly FileEntry[], sendFiles: SendFiles): Promise<void> {
+    await this.#options.digests?.save()
+    // One more byte shows that data has grown.
+    const files = entries.map(({ path, sizeBytes }) => ({ path, maxBytes: sizeBytes + (this.#data.has(path) ? 1 : 0) }))
+    const changed = await this.#sendJoined(entries, files, sendFiles)
+    if (changed.length > 0) await this.#options.digests?.clear()
+    // The host may name only files that were sent.
+    const changedPaths = new Set(changed.map(({ path }) => path))
+    const paths = entries.map(({ path }) => path).filter((path) => changedPaths.has(path))
+    const changedData = paths.find((path) => this.#data.has(path))
+    if (changedData !== undefined) throw changedError(changedData)
+    for (const path of paths) await this.#sendCopy(path, sendFiles)
+  }
+
+  async #sendJoined(entries: readonly FileEntry[], files: FileToSend[], sendFiles: SendFiles): Promise<FileEntry[]> {
+    if (entries.length === 0) return []
+    const content = joinFiles(files, entries)
+    const { signal } = this.#options
     try {
-      await sendFile(
-        entry,
-        end < 0 ? Readable.from([]) : createReadStream(bytesOf(path), { end, signal: this.#signal })
-      )
-    } catch (error) {
-      if (isData || !(isGone(error) || (error as { code?: string }).code === 'ERR_USAGE')) throw error
-      await this.#sendCopy(path, sendFile)
+      return await sendFiles(signal === undefined ? content : addAbortSignal(signal, content))
+    } finally {
+      content.destroy()
     }
   }
 
-  async #sendCopy(path: string, sendFile: SendFile): Promise<void> {
+  async #sendCopy(path: string, sendFiles: SendFiles): Promise<void> {
     const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
     const copy = join(folder, 'copy')
     try {
-      await sendFile(await this.#hash(path, copy), createReadStream(copy, { signal: this.#signal }))
+      writeFileSync(copy, '')
+      const entry = await this.#hash(path, (chunk) => appendFileSync(copy, chunk))
+      const changed = await this.#sendJoined([entry], [{ path: copy, maxBytes: entry.sizeBytes }], sendFiles)
+      if (changed.length > 0) throw changedError(path)
     } catch (error) {
       if (!isGone(error)) throw error
       this.#drop(path)
@@ -80,34 +119,38 @@ export class LocalFiles {
     }
   }
 
-  /** Hashes as many bytes as the file has when it is opened, and writes them to `copy`. */
-  async #hash(path: string, copy?: string): Promise<FileEntry> {
+  /** Hashes as many bytes as the file has when it is opened. */
+  async #hash(path: string, onChunk?: (chunk: Buffer) => void): Promise<FileEntry> {
     const noFollow = this.#data.has(path) ? 0 : constants.O_NOFOLLOW
-    await using file = await open(bytesOf(path), constants.O_RDONLY | constants.O_NONBLOCK | noFollow)
-    const info = await file.stat()
-    if (!info.isFile()) throw new ChangedError(path)
-    await using target = copy === undefined ? undefined : await open(copy, 'w')
-    const digest = createHash('sha256')
-    let sizeBytes = 0
-    while (sizeBytes < info.size) {
-      this.#signal?.throwIfAborted()
-      const chunk = await readChunk(file, Math.min(info.size - sizeBytes, CHUNK_BYTES))
-      if (chunk.length === 0) break
-      digest.update(chunk)
-      await target?.appendFile(chunk)
-      sizeBytes += chunk.length
+    const fd = openSync(bytesOf(path), constants.O_RDONLY | constants.O_NONBLOCK | noFollow)
+    try {
+      const info = fstatSync(fd)
+      if (!info.isFile()) throw new ChangedError(path)
+      const digest = createHash('sha256')
+      let sizeBytes = 0
+      while (sizeBytes < info.size) {
+        await this.#pause()
+        this.#options.signal?.throwIfAborted()
+        const length = readSync(fd, this.#buffer, 0, Math.min(info.size - sizeBytes, CHUNK_BYTES), sizeBytes)
+        if (length === 0) break
+        const chunk = this.#buffer.subarray(0, length)
+        digest.update(chunk)
+        onChunk?.(chunk)
+        sizeBytes += length
+      }
+      const sha256 = digest.digest('hex')
+      const change = changeWarning(info, sizeBytes, fstatSync(fd))
+      if (change !== '') this.#notes.add(`${shownName(path)}: ${change}`)
+      // A file that has changed meanwhile never has this stamp again.
+      this.#options.digests?.add(path, info, sha256)
+      return this.#add(path, { mode: info.mode, mtimeMs: info.mtimeMs, size: sizeBytes }, sha256)
+    } finally {
+      closeSync(fd)
     }
-    const change = changeWarning(info, sizeBytes, await file.stat())
-    if (change !== '') this.#notes.add(`${shownName(path)}: ${change}`)
-    const { mode, mtimeMs } = info
-    const entry: FileEntry = {
-      type: 'file',
-      path,
-      sizeBytes,
-      mode: mode & 0o777,
-      mtimeMs,
-      sha256: digest.digest('hex')
-    }
+  }
+
+  #add(path: string, { size, mode, mtimeMs }: Pick<Stats, 'size' | 'mode' | 'mtimeMs'>, sha256: string): FileEntry {
+    const entry: FileEntry = { type: 'file', path, sizeBytes: size, mode: mode & 0o777, mtimeMs, sha256 }
     this.#files.set(path, entry)
     return entry
   }
@@ -116,4 +159,8 @@ export class LocalFiles {
     this.#files.delete(path)
     this.#notes.add(deletedFileMessage(path))
   }
+}
+
+function changedError(path: string): UsageError {
+  return new UsageError(`${path} changed while it was uploaded`, 'run the command again')
 }

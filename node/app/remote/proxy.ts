@@ -23,7 +23,7 @@ import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import type { JobContents } from '../http/exposure.ts'
 import type { DeputyAdmission } from './deputy-admission.ts'
-import type { SendFile } from './local-files.ts'
+import type { SendFiles } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { NeededLogins } from './needed-logins.ts'
 import type { Results } from './results.ts'
@@ -199,7 +199,7 @@ export class HostProxy {
   }
 
   async #upload(body: Submission, signal: AbortSignal): Promise<{ upload: Upload; logins: NeededLogins | undefined }> {
-    const { link, rules, admission, note } = this.#options
+    const { link, rules, admission, results, note } = this.#options
     this.followCommand = undefined
     // The jobs of maps, studies and pipelines notify nobody.
     if ('source' in body) rules.applyNotifySetting(body)
@@ -215,7 +215,7 @@ export class HostProxy {
     if (!rules.inPlace) for (const job of jobs) job.inPlace ??= false
     // `upload.add` rewrites the paths.
     const roots = partsOf(body).map(({ job, folder }) => ({ job, root: uploadRoot(folder.dir, job) }))
-    const upload = new Upload(link.root, signal)
+    const upload = new Upload(link.root, { digests: results.digestsOf(roots[0]?.root ?? ''), signal })
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
     let allow: string[] = []
@@ -235,8 +235,8 @@ export class HostProxy {
     if (link.isDeputy && upload.datasets.length > 0) await link.call('PUT', '/copies', JSON.stringify(upload.datasets))
     const size = bytes(missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
-    const sendFile: SendFile = async (file, content) => await link.call('PUT', withArgument('/file', file), content)
-    if (await upload.send(body, missing, sendFile)) await claim()
+    const sendFiles: SendFiles = async (content) => await link.call('PUT', '/files', content)
+    if (await upload.send(body, missing, sendFiles)) await claim()
     return { upload, logins }
   }
 

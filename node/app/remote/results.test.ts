@@ -1,6 +1,5 @@
 import { spawnSync } from 'node:child_process'
 import {
-  createReadStream,
   globSync,
   lutimesSync,
   mkdirSync,
@@ -15,6 +14,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../files/data/_sets.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
+import { type FileToSend, joinFiles } from './joined-files.ts'
 import { Results } from './results.ts'
 
 async function hostIn(dir: string, name: string) {
@@ -23,7 +23,7 @@ async function hostIn(dir: string, name: string) {
     root: join(dir, name),
     call: async <T>(_: string, path: string) =>
       (await (path.startsWith('/earlier') ? earlierBackupNumbers : entriesBelow)(argumentOf(path))) as T,
-    read: async (_: string, path: string) => createReadStream(argumentOf(path))
+    read: async (_: string, __: string, files?: unknown) => joinFiles(JSON.parse(String(files)) as FileToSend[])
   }
   const messages: string[] = []
   const note = (text: string): void => void messages.push(text)

@@ -3,12 +3,15 @@ import { hash, randomUUID } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
+import type { Readable } from 'node:stream'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
 import { byPath, Download, type EarlierResults, type Messages } from './download.ts'
 import type { HostLink } from './host-link.ts'
+import type { FileToSend } from './joined-files.ts'
+import { KnownDigests } from './known-digests.ts'
 import { type Entry, withArgument } from './wire.ts'
 
 const MACHINE_ID = 'machine-id'
@@ -20,7 +23,7 @@ export class Results {
   readonly #stateDir: string
   readonly #messages: Messages
 
-  /** @param stateDir stores the requested output paths, and the lists of downloaded files */
+  /** @param stateDir stores the requested output paths, the lists of downloaded files, and the digests of uploads */
   constructor(link: Link, stateDir: string, messages: Messages) {
     this.#link = link
     this.#stateDir = stateDir
@@ -60,6 +63,10 @@ export class Results {
     if (machine !== undefined && machine !== this.lastMachine(host)) await this.#save(`${idOf(host)}.machine`, machine)
   }
 
+  digestsOf(project: string): KnownDigests {
+    return new KnownDigests(join(this.#stateDir, `${idOf(project)}.digests`))
+  }
+
   /** Downloads new and changed files, and the backups of earlier results that the host keeps beside the directory. */
   async download(hostPath: string): Promise<void> {
     const folder = this.localFolder(hostPath)
@@ -88,7 +95,10 @@ export class Results {
     await makeFolder(folder)
     const top = await realpath(folder)
     const manifestName = `${idOf(top)}.files`
-    const read = async (path: string) => await this.#link.read('GET', withArgument('/file', join(hostPath, path)))
+    const read = async (files: FileToSend[]): Promise<Readable> => {
+      const onHost = files.map((file) => ({ ...file, path: join(hostPath, file.path) }))
+      return await this.#link.read('POST', '/files', JSON.stringify(onHost))
+    }
     await new Download({ ...this.#messages, top, earlier, read }).run(entries, this.#load<Entry[]>(manifestName) ?? [])
     await this.#save(manifestName, entries)
   }

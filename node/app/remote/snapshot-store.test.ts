@@ -1,3 +1,4 @@
+import { hash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import {
   appendFileSync,
@@ -16,10 +17,13 @@ import { createServer } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import test, { type ExecutionContext } from 'ava'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { createSettledCheck } from '../../files/archive/pack-cache.ts'
 import { scratch } from '../../files/data/_sets.ts'
 import { forwardToNode } from './host.ts'
+import { KnownDigests } from './known-digests.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { Upload } from './upload.ts'
 
@@ -103,7 +107,7 @@ test('a workload that has ended keeps only the snapshots of its last run', async
   await store.submit(accept)
   await store.sweep(async () => 'running')
   t.is(list().length, 2)
-  await store.sweep(async () => 'idle', NEXT_WEEK)
+  await store.sweep(async () => 'idle', { now: NEXT_WEEK })
   t.deepEqual(list(), ids)
   await store.sweep(async () => 'gone')
   t.deepEqual(list(), [])
@@ -115,6 +119,94 @@ test('an interrupted upload leaves its files for the next try, but no claim', as
   await store.close()
   t.deepEqual(list('claims'), [])
   t.deepEqual((await send('one')).missing, [])
+})
+
+/** A project with small files around one of several chunks. */
+async function openProject(t: ExecutionContext) {
+  const { root, dir, store } = await openStore(t)
+  const files = { a: randomBytes(10), b: Buffer.alloc(0), c: randomBytes(700_000), d: randomBytes(2000) }
+  for (const [name, bytes] of Object.entries(files)) writeFileSync(join(dir, name), bytes)
+  const begin = async (digests?: KnownDigests) => {
+    const upload = new Upload(root, { digests })
+    const body = { command: ['true'], source: { dir }, env: {}, output: join(dir, 'out') }
+    await upload.add(body)
+    return { upload, body, missing: await store.begin(upload.snapshots) }
+  }
+  return { root, dir, store, files, begin }
+}
+
+test('files share one request, and one that has changed does not affect those after it', async (t) => {
+  const { dir, store, files, begin } = await openProject(t)
+  const { upload, body, missing } = await begin()
+  rmSync(join(dir, 'a'))
+  writeFileSync(join(dir, 'c'), 'shorter')
+  let requests = 0
+  await upload.send(body, missing, async (content) => {
+    requests += 1
+    return await store.receive(content)
+  })
+  t.is(requests, 2, 'the second is for the copy of c')
+  await store.begin(upload.snapshots)
+  await store.submit(accept)
+  t.deepEqual(
+    readdirSync(body.source.dir).map((name) => [name, readFileSync(join(body.source.dir, name))]),
+    Object.entries({ b: files.b, c: Buffer.from('shorter'), d: files.d })
+  )
+})
+
+test('an upload that breaks off resumes with the first file that is not whole', async (t) => {
+  const { dir, store, begin } = await openProject(t)
+  const { upload, body, missing } = await begin()
+  const receiveHalf = async (content: Readable) =>
+    await store.receive(Readable.from([(await buffer(content)).subarray(0, 400_000)]))
+  await t.throwsAsync(upload.send(body, missing, receiveHalf))
+  t.deepEqual(
+    (await begin()).missing.map(({ path }) => path),
+    [join(dir, 'c'), join(dir, 'd')]
+  )
+})
+
+test('a known digest is not taken for a file that was rewritten with the same size and time', async (t) => {
+  const { root, dir, store, files, begin } = await openProject(t)
+  const digestsAt = (nowAt: number): KnownDigests => new KnownDigests(join(root, 'digests'), nowAt)
+  const send = async (digests: KnownDigests): Promise<unknown[]> => {
+    const { upload, body, missing } = await begin(digests)
+    await upload.send(body, missing, store.receive.bind(store))
+    return missing.map(({ sha256 }) => sha256)
+  }
+  const file = join(dir, 'd')
+  utimesSync(file, 1000, 1000)
+  await send(digestsAt(Date.now()))
+  const stamped = lstatSync(file)
+  t.is(digestsAt(Date.now()).get(stamped), undefined, 'a fresh file can change without a new stamp')
+  await send(digestsAt(NEXT_WEEK))
+  t.is(
+    digestsAt(NEXT_WEEK).get(stamped),
+    createSettledCheck(NEXT_WEEK)(file, stamped) ? hash('sha256', files.d) : undefined
+  )
+  const rewritten = randomBytes(files.d.length)
+  // The ctime advances in ticks.
+  while (lstatSync(file).ctimeMs === stamped.ctimeMs) {
+    writeFileSync(file, rewritten)
+    utimesSync(file, 1000, 1000)
+  }
+  t.deepEqual(await send(digestsAt(NEXT_WEEK)), [hash('sha256', rewritten)])
+})
+
+test('the files of the job that has ended last stay untouched for a re-run, but not for ever', async (t) => {
+  const { store, send, list } = await openStore(t)
+  const sweep = async (now: number): Promise<void> => await store.sweep(async () => 'gone', { now, keepsSpare: true })
+  await send('one')
+  await store.submit(accept)
+  await sweep(Date.now())
+  const { ids, file } = await send('two')
+  await store.submit(accept)
+  const { ctimeMs } = lstatSync(file)
+  await sweep(Date.now())
+  t.deepEqual(list(), ids)
+  t.is(lstatSync(file).ctimeMs, ctimeMs)
+  await sweep(NEXT_WEEK)
+  t.deepEqual([...list(), ...list('cache'), ...list('claims')], [])
 })
 
 test('a workload keeps its snapshot if the link breaks as the node accepts it', async (t) => {
@@ -135,6 +227,6 @@ test('a workload keeps its snapshot if the link breaks as the node accepts it', 
     forwardToNode({ socket, store, stream, method: 'POST', url: new URL('http://localhost/v1/maps') })
   )
   await store.close()
-  await store.sweep(async () => 'running', NEXT_WEEK)
+  await store.sweep(async () => 'running', { now: NEXT_WEEK })
   t.deepEqual(list(), ids)
 })

@@ -4,21 +4,38 @@
  * workload needs it.
  */
 import { createHash, hash, randomUUID } from 'node:crypto'
-import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
-import { chmod, link, lstat, lutimes, mkdir, readdir, rename, rm, stat, symlink } from 'node:fs/promises'
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  lstatSync,
+  lutimesSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync
+} from 'node:fs'
+import { mkdir, readdir, realpath, rename, rm } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import type { Readable } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+import { pacer } from '../../core/disk/file-calls.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { MAX_COPY_BYTES } from '../../files/data/dataset-copies.ts'
-import { UsageError } from '../command/errors.ts'
-import { type Entry, type FileEntry, type Footprint, type Snapshots, transferAll } from './wire.ts'
+import { type Write, writeTree } from '../../files/tree/writer.ts'
+import { inBatches, JoinedFiles, UnreadFileError } from './joined-files.ts'
+import type { Entry, FileEntry, Footprint, Snapshots } from './wire.ts'
 
 /** How long to keep unused files for a re-run, and an interrupted upload for a retry. */
 const UNUSED_TTL_MS = 3 * 86_400_000
 const TIME_PRECISION_MS = 0.002
+/**
+ * The claim on the snapshots of the work that has ended last. Linking a file again would change its ctime, after which
+ * the node hashes and packs it again.
+ */
+const SPARE_CLAIM = 'spare.json'
 
 interface Claim {
   snapshots: string[]
@@ -31,6 +48,16 @@ interface Claim {
 
 /** An idle workload has ended, but can be resumed. */
 export type OwnerState = 'running' | 'idle' | 'gone'
+
+interface SweepOptions {
+  now?: number
+  /** An upload for which all unused files go at once, except its own. */
+  roomFor?: Footprint | undefined
+  /** Whether the snapshots of the work that has ended last stay for a re-run. */
+  keepsSpare?: boolean
+}
+
+class WrongDigestError extends Error {}
 
 export class SnapshotStore {
   readonly root: string
@@ -97,19 +124,30 @@ export class SnapshotStore {
     return new Map(files.map((entry) => [this.#cachePath(entry), entry]))
   }
 
-  async receive(entry: FileEntry, content: Readable): Promise<void> {
-    const partial = this.#newPartialPath()
-    const digest = createHash('sha256')
-    try {
-      content.on('data', (chunk: Buffer) => digest.update(chunk))
-      await pipeline(content, createWriteStream(partial, { flush: true }))
-      if (digest.digest('hex') !== entry.sha256)
-        throw new UsageError(`${entry.path} changed while it was uploaded`, 'run the command again')
-      await chmod(partial, entry.mode | 0o400)
-      await rename(partial, this.#cachePath(entry))
-    } finally {
-      await rm(partial, { force: true })
-    }
+  /**
+   * Caches joined files, whose header lists their entries. If the stream breaks, those that are whole are kept.
+   * @returns the files that have changed since they were hashed
+   */
+  async receive(content: Readable): Promise<FileEntry[]> {
+    const joined = new JoinedFiles(content)
+    const entries = await joined.header<FileEntry[]>()
+    const cache = await realpath(join(this.root, 'cache'))
+    const writes = entries.map((entry, index) => {
+      const create = async (staged: string): Promise<void> => {
+        const digest = createHash('sha256')
+        await joined.save(index, staged, 0o600, (chunk) => digest.update(chunk))
+        if (digest.digest('hex') !== entry.sha256) throw new WrongDigestError()
+        chmodSync(staged, entry.mode | 0o400)
+      }
+      return { ...entry, path: join(cache, cacheName(entry)), create, entry } satisfies Write & { entry: FileEntry }
+    })
+    const changed: FileEntry[] = []
+    for (const batch of inBatches(writes))
+      for (const [{ entry }, error] of await writeTree(batch, { stagingPath: () => this.#newPartialPath() })) {
+        if (!(error instanceof WrongDigestError || error instanceof UnreadFileError)) throw error
+        changed.push(entry)
+      }
+    return changed
   }
 
   /**
@@ -140,7 +178,7 @@ export class SnapshotStore {
       if (existsSync(snapshot)) continue
       const partial = this.#newPartialPath()
       try {
-        for (const entry of entries) await this.#createEntry(entry, join(partial, entry.path))
+        await this.#createEntries(entries, partial)
         await rename(partial, snapshot)
       } catch (error) {
         await rm(partial, { recursive: true, force: true })
@@ -155,29 +193,39 @@ export class SnapshotStore {
    * node packs a project when it is submitted.
    */
   async #setTimes(snapshots: Snapshots): Promise<void> {
+    const pause = pacer()
     for (const [id, entries] of Object.entries(snapshots))
-      await transferAll(entries, async ({ path, mtimeMs }) => {
+      for (const { path, mtimeMs } of entries) {
+        await pause()
         const target = bytesOf(join(this.root, SNAPSHOTS_FOLDER, id, path))
         // Setting a time changes the ctime, after which the node hashes the file again.
-        if (mtimeMs === undefined || Math.abs((await lstat(target)).mtimeMs - mtimeMs) < TIME_PRECISION_MS) return
-        await lutimes(target, new Date(), Math.max(0, mtimeMs) / 1000)
-      })
+        if (mtimeMs === undefined || Math.abs(lstatSync(target).mtimeMs - mtimeMs) < TIME_PRECISION_MS) continue
+        lutimesSync(target, new Date(), Math.max(0, mtimeMs) / 1000)
+      }
   }
 
-  /**
-   * Removes the snapshots that no owner needs, and files that have long been unused.
-   * @param roomFor an upload for which all unused files go at once, except its own
-   */
-  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now(), roomFor?: Footprint): Promise<void> {
+  /** Removes the snapshots that no owner needs, and files that have long been unused. */
+  async sweep(
+    stateOf: (owner: string) => Promise<OwnerState>,
+    { now = Date.now(), roomFor, keepsSpare = false }: SweepOptions = {}
+  ): Promise<void> {
+    const spareFile = join(this.root, 'claims', SPARE_CLAIM)
+    const spare = this.#readClaims().find(({ file }) => file === spareFile)
+    let lastEnded: Claim | undefined
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
       // A running workload's jobs may still read the snapshots of an earlier submission.
       if (state === 'running') continue
       const latestAt = Math.max(...claims.map(({ claimedAt }) => claimedAt))
       const cutoffAt = state === 'idle' ? latestAt : now - UNUSED_TTL_MS
-      for (const { file, claimedAt } of claims)
-        if (state === 'gone' || claimedAt < cutoffAt) await rm(file, { force: true })
+      for (const claim of claims) {
+        if (state === 'gone' && claim.claimedAt > (lastEnded?.claimedAt ?? 0)) lastEnded = claim
+        if (state === 'gone' || claim.claimedAt < cutoffAt) await rm(claim.file, { force: true })
+      }
     }
+    if (!keepsSpare) await rm(spareFile, { force: true })
+    else if (lastEnded !== undefined)
+      await replaceFile(spareFile, JSON.stringify({ snapshots: lastEnded.snapshots, claimedAt: now } satisfies Claim))
     for (const id of await readdir(join(this.root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
       if (this.claimsOf(id).length > 0) continue
@@ -189,13 +237,18 @@ export class SnapshotStore {
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
     if (unsubmitted.some((id) => !existsSync(join(this.root, SNAPSHOTS_FOLDER, id)))) return
+    // The files of an old spare have long been unused, although its removal has just changed their ctime.
+    const isSpareOld = lastEnded === undefined && now - (spare?.claimedAt ?? now) > UNUSED_TTL_MS
+    const pause = pacer()
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.root, folder))) {
+        await pause()
         const path = join(this.root, folder, name)
-        const { nlink, ctimeMs } = await stat(path)
-        const isDue =
-          folder === 'cache' && roomFor !== undefined ? !(name in roomFor.files) : now - ctimeMs > UNUSED_TTL_MS
-        if ((folder === 'partial' || nlink === 1) && isDue) await rm(path, { recursive: true })
+        const info = lstatSync(path, { throwIfNoEntry: false })
+        if (info === undefined) continue
+        const isOld = now - info.ctimeMs > UNUSED_TTL_MS
+        const isUnwanted = roomFor === undefined ? isOld || isSpareOld : !(name in roomFor.files)
+        if (folder === 'partial' ? isOld : info.nlink === 1 && isUnwanted) await rm(path, { recursive: true })
       }
   }
 
@@ -207,10 +260,18 @@ export class SnapshotStore {
       .map((file) => ({ ...(JSON.parse(readFileSync(file, 'utf8')) as Claim), file }))
   }
 
-  async #createEntry(entry: Entry, path: string): Promise<void> {
-    await mkdir(bytesOf(entry.type === 'folder' ? path : dirname(path)), { recursive: true })
-    if (entry.type === 'link') await symlink(bytesOf(entry.target), bytesOf(path))
-    if (entry.type === 'file') await link(this.#cachePath(entry), bytesOf(path))
+  async #createEntries(entries: readonly Entry[], root: string): Promise<void> {
+    const pause = pacer()
+    const folders = new Set<string>()
+    for (const entry of entries) {
+      await pause()
+      const path = join(root, entry.path)
+      const folder = entry.type === 'folder' ? path : dirname(path)
+      if (!folders.has(folder)) mkdirSync(bytesOf(folder), { recursive: true })
+      folders.add(folder)
+      if (entry.type === 'link') symlinkSync(bytesOf(entry.target), bytesOf(path))
+      if (entry.type === 'file') linkSync(this.#cachePath(entry), bytesOf(path))
+    }
   }
 
   #cachePath(entry: FileEntry): string {

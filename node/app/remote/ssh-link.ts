@@ -1,6 +1,6 @@
 /** Connects to the node on an ssh host. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { Duplex, type Readable } from 'node:stream'
+import type { Duplex } from 'node:stream'
 import { isOutdatedVersion, OLDEST_RELEASE } from '../../core/release.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
@@ -11,7 +11,7 @@ import { ELSEWHERE, GREETING, type Greeting } from './wire.ts'
 const SSH_OPTIONS = ['ConnectTimeout=30', 'ServerAliveInterval=15', 'RemoteCommand=none', 'ClearAllForwardings=yes']
 /** Runs ssh with SIGINT ignored: Ctrl+C reaches ssh too, but the command still needs the connection to finish. */
 const SSH_WRAPPER =
-  'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
+  'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@" <&3 >&3 3>&-'
 /** Allows time to type a password, and for the host's node to start. */
 const GREETING_TIMEOUT_MS = 5 * 60_000
 const SLOW_LOGIN_MS = 30_000
@@ -20,9 +20,11 @@ const STARTUP_ADVICE = "check that your shell's startup files there neither wait
 /** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
 export async function openSshLink(host: string, warn: (text: string) => void): Promise<HostLink> {
   const args = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
-  const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['ignore', 'ignore', 'inherit', 'pipe'] })
+  // HTTP/2 is much faster on one socket than on a pair of pipes, whose bytes must pass through JavaScript.
+  const connection = (ssh.stdio[3] as Duplex).on('error', () => {})
   const endSsh = (): void => void ssh.kill()
-  const greeting = await readGreeting(ssh, host, warn).catch((error: unknown) => {
+  const greeting = await readGreeting(ssh, connection, host, warn).catch((error: unknown) => {
     endSsh()
     throw error
   })
@@ -35,11 +37,12 @@ export async function openSshLink(host: string, warn: (text: string) => void): P
       'run `swarm update` there'
     )
   }
-  return new HostLink(host, greeting, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
+  return new HostLink(host, greeting, connection, endSsh)
 }
 
 async function readGreeting(
-  ssh: ChildProcess & { stdout: Readable },
+  ssh: ChildProcess,
+  connection: Duplex,
   host: string,
   warn: (text: string) => void
 ): Promise<Greeting> {
@@ -58,7 +61,7 @@ async function readGreeting(
     if (output.includes(LOGIN_MARK))
       slowLogin ??= setTimeout(warn, SLOW_LOGIN_MS, `still waiting for Swarm on ${host}; ${STARTUP_ADVICE}`)
   }
-  ssh.stdout.on('data', onData)
+  connection.on('data', onData)
   ssh.on('error', reject)
   // The last output can follow the exit. A shared ssh connection may keep the pipe open, so 'close' is not enough.
   const fail = (code: number | null): void => reject(startFailure(host, code, lineAfter(ELSEWHERE)))
@@ -68,7 +71,7 @@ async function readGreeting(
   } finally {
     clearTimeout(deadline)
     clearTimeout(slowLogin)
-    ssh.stdout.off('data', onData).pause()
+    connection.off('data', onData).pause()
   }
 }
 

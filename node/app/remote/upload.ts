@@ -26,8 +26,8 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow } from './entries.ts'
 import { type Part, type Job, partsOf, type Submission } from './submission.ts'
-import { LocalFiles, type SendFile } from './local-files.ts'
-import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
+import { LocalFiles, type ReadOptions, type SendFiles } from './local-files.ts'
+import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots } from './wire.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 
@@ -54,10 +54,10 @@ export class Upload {
   readonly #root: string
   readonly #signal: AbortSignal | undefined
 
-  constructor(root: string, signal?: AbortSignal) {
+  constructor(root: string, options: ReadOptions = {}) {
     this.#root = root
-    this.#local = new LocalFiles(this.leftOut, signal)
-    this.#signal = signal
+    this.#local = new LocalFiles(this.leftOut, options)
+    this.#signal = options.signal
   }
 
   /**
@@ -92,8 +92,8 @@ export class Upload {
   }
 
   /** Sends the files that the host lacks. Returns whether that changed a snapshot, whose new path is then in `body`. */
-  async send(body: Submission, missing: readonly FileEntry[], sendFile: SendFile): Promise<boolean> {
-    await transferAll(missing, async (file) => await this.#local.send(file, sendFile))
+  async send(body: Submission, missing: readonly FileEntry[], sendFiles: SendFiles): Promise<boolean> {
+    await this.#local.send(missing, sendFiles)
     let hasChanged = false
     for (const [id, entries] of Object.entries(this.snapshots)) {
       delete this.snapshots[id]

@@ -1,5 +1,4 @@
 /** The wire protocol of `--on`: HTTP/2 over the standard input and output of one ssh session. */
-import { pMapSettled } from 'p-map'
 import type { BucketLogin } from '../../files/buckets/logins.ts'
 
 /** Begins the host's first line. Anything before it comes from the shell's startup files. */
@@ -69,17 +68,6 @@ export interface Collected {
 
 /** Requests that start a job or workload. */
 export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps)$/
-
-export const PARALLEL_FILES = 32
-
-/**
- * Transfers several files at a time, so that small ones do not cost a round trip each. A file that fails does not keep
- * the others from being transferred.
- */
-export async function transferAll<T>(files: readonly T[], transfer: (file: T) => Promise<void>): Promise<void> {
-  for (const result of await pMapSettled(files, transfer, { concurrency: PARALLEL_FILES }))
-    if (result.status === 'rejected') throw result.reason
-}
 
 /** Adds a JSON-encoded query parameter. JSON can also carry file names that are not valid UTF-8. */
 export function withArgument(path: string, argument: unknown): string {
