@@ -1,6 +1,9 @@
 /** Streams local files to a job, for `swarm job copy`. */
-import { lstat, readdir, realpath } from 'node:fs/promises'
+import { lstatSync } from 'node:fs'
+import { readdir, realpath } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { pacer } from '../../../core/disk/file-calls.ts'
+import { gather } from '../../../core/disk/gather.ts'
 import { nameOf, pathIn, shownName } from '../../../files/archive/byte-names.ts'
 import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import {
@@ -36,8 +39,10 @@ export async function openUpload(local: string): Promise<Upload> {
   const entries: SelectedEntry[] = []
   const notes: string[] = []
   const filter = await CredentialFilter.of(path)
+  const pause = pacer()
   const addEntry = async (entryPath: string): Promise<void> => {
-    const info = await lstat(pathIn(folder, entryPath))
+    await pause()
+    const info = lstatSync(pathIn(folder, entryPath))
     const type = info.isFile() ? 'file' : info.isDirectory() ? 'folder' : info.isSymbolicLink() ? 'link' : undefined
     if (type === undefined) return void notes.push(`${shownName(entryPath)}: not a file, directory or symlink`)
     if (type !== 'folder' && entryPath !== name && (await filter.leavesOut(entryPath.slice(name.length + 1)))) return
@@ -52,5 +57,5 @@ export async function openUpload(local: string): Promise<Upload> {
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   const files = entries.filter(({ type }) => type !== 'folder').length
   const writeStats = { files: 0, bytes: 0, leftOut: notes }
-  return { files, bytes, notes, entries: entries.length, stream: writeTar(folder, entries, writeStats, true) }
+  return { files, bytes, notes, entries: entries.length, stream: gather(writeTar(folder, entries, writeStats, true)) }
 }
