@@ -116,6 +116,40 @@ test.serial('in a burst, requests wait in line as long as connections are opened
   ])
 })
 
+test.serial('the connections of a burst serve the next one, and those beyond 32 are closed afterwards', async (t) => {
+  const clock = install({ toFake: ['setTimeout', 'clearTimeout'] })
+  t.teardown(() => clock.uninstall())
+  const held: ServerResponse[] = []
+  const server = createServer((_, res) => {
+    if (held.push(res) === 50) for (const each of held.splice(0)) each.end('here')
+  })
+  const opened: Duplex[] = []
+  const connections = new Connections(async () => {
+    const [here, there] = duplexPair()
+    server.emit('connection', there)
+    opened.push(here)
+    return await Promise.resolve(here)
+  })
+  t.teardown(() => connections.close())
+  const ask = async (): Promise<void> => {
+    const { signal } = new AbortController()
+    for await (const _ of await connections.ask({
+      method: 'GET',
+      path: '/',
+      headers: {},
+      body: Buffer.alloc(0),
+      signal
+    }));
+  }
+  for (let burst = 0; burst < 2; burst++) {
+    await Promise.all(Array.from({ length: 50 }, ask))
+    await new Promise(setImmediate)
+  }
+  t.is(opened.length, 50)
+  await clock.tickAsync(2000)
+  t.is(opened.filter(({ destroyed }) => !destroyed).length, 32)
+})
+
 test('if every provider of a replica runs the program, that of rank 0 is asked, and else the only one', async (t) => {
   const ranks: Array<number | undefined> = []
   const node: Parameters<typeof Connections.toReplica>[0] = {

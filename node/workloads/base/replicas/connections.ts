@@ -23,6 +23,8 @@ const FAILOVER_CONNECT_MS = 1_000
 const MAX_OPENING = 12
 /** The limit on idle connections. A burst opens more, which are closed afterwards. */
 const MAX_IDLE = 32
+/** Surplus connections stay this long, since responses arrive in groups and the next requests follow at once. */
+const SURPLUS_MS = 1_000
 
 type Plan = Pick<ReplicaSetPlan, 'port' | 'job'>
 export type PortNode = Pick<SwarmNode, 'openPort' | 'unattestedMembers'>
@@ -195,22 +197,31 @@ class ReplicaAgent extends Agent {
   readonly #opening = new Semaphore(MAX_OPENING)
   readonly #ended = new AbortController()
   readonly #waitMs: number
+  #surplusTimer: NodeJS.Timeout | undefined
   /** The total number of connections opened so far. */
   openedCount = 0
 
   constructor(connect: () => Promise<Duplex>, waitMs: number) {
-    super({ keepAlive: true, maxFreeSockets: MAX_IDLE })
+    super({ keepAlive: true })
     this.#connect = connect
     this.#waitMs = waitMs
+    this.on('free', () => (this.#surplusTimer ??= setTimeout(() => this.#closeSurplus(), SURPLUS_MS).unref()))
   }
 
   override destroy(): void {
     this.#ended.abort()
+    clearTimeout(this.#surplusTimer)
     super.destroy()
   }
 
   closeIdle(): void {
     for (const socket of Object.values(this.freeSockets).flat()) socket?.destroy()
+  }
+
+  /** Closes those that have been idle longest. */
+  #closeSurplus(): void {
+    this.#surplusTimer = undefined
+    for (const socket of Object.values(this.freeSockets).flat().slice(0, -MAX_IDLE)) socket?.destroy()
   }
 
   async open(): Promise<Duplex> {
