@@ -176,13 +176,14 @@ export function pickFastestReplica<R extends HasLoad>(
   prefixReplica: R | undefined,
   maxConcurrent: number
 ): R | undefined {
+  const free = replicas.filter(({ load }) => load.outstanding < maxConcurrent)
+  if (free.length <= 1) return free[0]
   const measuredMs = replicas.flatMap(({ load }) => load.durationMs ?? load.delayMs ?? [])
   const assumedMs = measuredMs.length === 0 ? DEFAULT_DURATION_MS : Math.min(...measuredMs)
   // A replica that has stopped responding must not look fast just because its estimate has decayed.
   const timeOf = ({ durationMs = assumedMs, delayMs = 0, waitingMs }: Load): number =>
     Math.max(durationMs, delayMs, waitingMs)
   const costOf = ({ load }: R): number => timeOf(load) * (load.outstanding + NEW_REQUEST_WEIGHT)
-  const free = replicas.filter(({ load }) => load.outstanding < maxConcurrent)
   const [best] = free.toSorted((a, b) => costOf(a) - costOf(b) || a.load.outstanding - b.load.outstanding)
   if (best === undefined || prefixReplica === undefined || !free.includes(prefixReplica)) return best
   return costOf(prefixReplica) <= PREFIX_BONUS * costOf(best) ? prefixReplica : best

@@ -170,6 +170,10 @@ function isEventStream({ headers }: IncomingMessage): boolean {
 }
 
 function omitHeaders(headers: IncomingHttpHeaders, names: readonly string[]): Record<string, string | string[]> {
-  const kept = Object.entries(headers).filter(([name, value]) => value !== undefined && !names.includes(name))
-  return Object.fromEntries(kept) as Record<string, string | string[]>
+  const kept: Record<string, string | string[]> = {}
+  for (const name of Object.keys(headers)) {
+    const value = headers[name]
+    if (value !== undefined && !names.includes(name)) kept[name] = value
+  }
+  return kept
 }

@@ -76,7 +76,7 @@ export class FairQueue {
 
   /** Assigns free slots to queued requests. Call it whenever a request has ended or a replica has changed. */
   next(): void {
-    for (;;) {
+    while (this.#queued.size > 0) {
       const keys = [...this.#queued.keys()].toSorted((a, b) => this.#runningCount(a) - this.#runningCount(b))
       const key = keys.find((one) => this.#queued.get(one)?.[0]?.tryStart() === true)
       if (key === undefined) return

@@ -86,6 +86,7 @@ function findByModel(model: string, services: readonly Served[]): Served | Refus
  * is not OpenAI-compatible are kept.
  */
 export function normalizeUrl(url: string): string {
+  if (!url.includes('//')) return url
   const end = url.includes('?') ? url.indexOf('?') : url.length
   const path = url
     .slice(0, end)
