@@ -1,9 +1,8 @@
 /** V8 flags that keep an idle node's memory use low. They take effect when this file is imported. */
 import { setFlagsFromString } from 'node:v8'
+import { limitYoungGeneration } from './young-generation.ts'
 
-// The young generation would grow to 64 MiB and stay there. Its limit can no longer be changed at this point, but its
-// growth factor can: a factor of 1 keeps it at 2 MiB.
-setFlagsFromString('--semi-space-growth-factor=1')
+limitYoungGeneration()
 // A full collection pauses the node for 50-150 ms, and V8 would run one during every tenth job. So let the heap grow
 // further between collections, and disable V8's memory reducer: `collectWhenIdle` (memory.ts) frees the memory instead.
 setFlagsFromString('--heap-growing-percent=60')
