@@ -9,13 +9,14 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Effect } from '../../../protocol/effects.ts'
-import type { JobId, Output } from '../../../protocol/messages/messages.ts'
+import type { Blob, JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import { isTransient } from './errors.ts'
 import type { JobRecord, LogPart, UnpackedOutput } from './job-files.ts'
 import { MissingLines } from '../logs/log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
+import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { KeyedQueue } from '../../core/queues.ts'
@@ -249,6 +250,7 @@ export class Collector {
         await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tempFile, signal)
       const finish = async (): Promise<void> => {
         const isWhole = log.sizeBytes <= WHOLE_LOG_BYTES && (await segmentsOf(file)).length === 1
+        if (isWhole && startOffset === 0 && (await hasContent(file, log))) return
         if (isWhole && this.#options.hasNewLead?.(job, attempt) !== true)
           return await completeLog(file, startOffset, downloadInto)
         const final = new LiveLog(`${file}.tail`, true, openFinalLog)
@@ -326,6 +328,11 @@ function backupsToKeep(rows: UnpackedOutput[], fetched: UnpackedOutput[], hasSuc
 
 function isSameOutput(a: Provider, b: Provider): boolean {
   return a.peer === b.peer && a.name === b.name
+}
+
+/** Usually the whole log has been streamed by the time that the result is announced. */
+async function hasContent(file: string, { sizeBytes, sha256 }: Blob): Promise<boolean> {
+  return (await stat(file)).size === sizeBytes && (await digestOfFile(file)) === sha256
 }
 
 /**

@@ -150,11 +150,11 @@ test('a result that fills the limit arrives with its note on what did not fit', 
 })
 
 /** The result's log.txt, if the first downloads of the log fail. */
-async function logAfterFailures(t: ExecutionContext, failures: number): Promise<string> {
+async function logAfterFailures(t: ExecutionContext, failures: number, streamed = 'before\n'): Promise<string> {
   const { parts, reported, files, dir, offer } = await setUp(t)
   const blob = offer(await readFile(writeArchive(join(dir, 'archive'), rawTar([{ path: 'model.pt', content: 'w' }]))))
   await files.create({ job: JOB, output: join(dir, 'out'), archive: blob, files: 1, logAttempt: 1, unpacked: [] }, {})
-  await writeFile(files.logFile(JOB), 'before\n')
+  await writeFile(files.logFile(JOB), streamed)
   const log = offer(Buffer.from('before\nmeanwhile\n'))
   let requests = 0
   const fetchBlob: TransferClient['fetchBlob'] = async (...args) => {
@@ -172,6 +172,11 @@ async function logAfterFailures(t: ExecutionContext, failures: number): Promise<
 
 test('the log is whole if the link comes back between the log and the outputs', async (t) => {
   t.is(await logAfterFailures(t, 1), 'before\nmeanwhile\n')
+})
+
+test('a log that was streamed whole needs no download, unless its bytes differ', async (t) => {
+  t.is(await logAfterFailures(t, Infinity, 'before\nmeanwhile\n'), 'before\nmeanwhile\n')
+  t.is(await logAfterFailures(t, 0, 'before\nMEANWHILE\n'), 'before\nmeanwhile\n')
 })
 
 test('a log whose end cannot be downloaded says so', async (t) => {
