@@ -4,10 +4,12 @@ import { gapLine } from '../../core/text/log-gap.ts'
 import { BACKLOG_CHUNK_BYTES, CHUNK_BYTES, type LogPiece, openSparseLog } from './sparse-log.ts'
 
 /**
- * After each chunk, new output is batched for this long. A line in a quiet log is sent immediately. In a busy log,
+ * After each chunk, new output is batched for up to this long. A line in a quiet log is sent immediately. In a busy log,
  * batching avoids waking three nodes for every line, which costs 7 ms of CPU in total.
  */
-const BATCH_MS = 250
+const MAX_BATCH_MS = 250
+/** Batches begin this short, and again after a full chunk. Waiting would only let the reader fall behind. */
+const MIN_BATCH_MS = 10
 
 /** Call `complete` once nothing more will be written. */
 export class LiveLog {
@@ -51,6 +53,7 @@ export class LiveLog {
     })
     if (reader === undefined) return
     let woken = Promise.withResolvers<void>()
+    let batchMs = MIN_BATCH_MS
     let batchEndsAt = 0
     let batchTimer: NodeJS.Timeout | undefined
     const waker = (): void => {
@@ -74,7 +77,8 @@ export class LiveLog {
         const end = piece.offset + piece.bytes.length
         if (end > position) {
           position = end
-          batchEndsAt = performance.now() + BATCH_MS
+          batchMs = piece.hasMore ? MIN_BATCH_MS : Math.min(2 * batchMs, MAX_BATCH_MS)
+          batchEndsAt = performance.now() + batchMs
           yield piece
         } else if (wasComplete && !piece.hasMore) return
         // Wait for the next batch, however slow the reader is.

@@ -18,7 +18,17 @@ export function withoutMarks(line: string): string {
   return line.replaceAll(STDERR_MARK.toString(), '').replaceAll(STDOUT_MARK.toString(), '')
 }
 
-/** Splits a log into stdout and stderr, regardless of chunk boundaries. A log without markers is all stdout. */
+/** Like `Buffer.concat`, but without a copy if only one part has bytes, as with most chunks of a log. */
+function joined(parts: readonly Uint8Array[]): Buffer {
+  const [only, ...others] = parts.filter(({ length }) => length > 0)
+  if (only === undefined || others.length > 0) return Buffer.concat(parts)
+  return Buffer.from(only.buffer, only.byteOffset, only.length)
+}
+
+/**
+ * Splits a log into stdout and stderr, regardless of chunk boundaries. A log without markers is all stdout. The parts
+ * may share memory with the chunks.
+ */
 export class StreamSplitter {
   /** Trailing bytes that may be the start of a marker. */
   #partialMark: Buffer = Buffer.alloc(0)
@@ -30,7 +40,7 @@ export class StreamSplitter {
   }
 
   write(bytes: Uint8Array): void {
-    const all = Buffer.concat([this.#partialMark, bytes])
+    const all = joined([this.#partialMark, bytes])
     let from = 0
     let to = all.length
     for (let at = all.indexOf(0x1b); at >= 0; at = all.indexOf(0x1b, Math.max(at + 1, from))) {
@@ -82,7 +92,7 @@ export async function* unmarked(
     if (piece.unmarkedOffset !== undefined) splitter.reset()
     offset = piece.unmarkedOffset ?? offset
     splitter.write(piece.bytes)
-    const bytes = Buffer.concat(parts.splice(0))
+    const bytes = joined(parts.splice(0))
     yield { offset, bytes }
     offset += bytes.length
   }

@@ -39,8 +39,7 @@ const LATER_NOTES = [
  * @param hasRanks whether each line starts with its rank
  */
 export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write'>, hasRanks: boolean): LogPrinter {
-  /** Decoded as latin1, which preserves all bytes. */
-  let buffered = ''
+  let buffered = Buffer.alloc(0)
   let isLineStart = true
   let hasProgramOutput = false
   /** Writes any provider note in a line or partial line to `notes`, and returns the program's part. */
@@ -54,17 +53,23 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
     notes.write(Buffer.from(text.slice(noteStart), 'latin1'))
     return text.slice(0, noteStart)
   }
+  /** Latin-1 preserves all bytes. */
+  const stripNotes = (bytes: Buffer): Buffer => {
+    const parts = bytes.toString('latin1').match(/[^\n]*\n|[^\n]+/g) ?? []
+    return Buffer.from(parts.map(stripNote).join(''), 'latin1')
+  }
   const print = (length: number): void => {
-    const text = buffered.slice(0, length)
+    const bytes = buffered.subarray(0, length)
+    buffered = buffered.subarray(length)
     // Most chunks have nothing to strip, and need not be split into lines.
-    const parts = hasRanks || text.includes(NOTE) ? (text.match(/[^\n]*\n|[^\n]+/g) ?? []) : [text].filter(Boolean)
-    buffered = buffered.slice(length)
-    const programText = parts.map(stripNote).join('')
-    if (programText !== '') out.write(Buffer.from(programText, 'latin1'))
+    const programBytes = hasRanks || bytes.includes(NOTE) ? stripNotes(bytes) : bytes
+    if (programBytes.length === 0) return
+    hasProgramOutput = true
+    out.write(programBytes)
   }
   return {
     write(bytes) {
-      buffered += Buffer.from(bytes).toString('latin1')
+      buffered = Buffer.concat([buffered, bytes])
       print(buffered.lastIndexOf('\n') + 1)
       if (buffered.length > 2 * MAX_NOTE_BYTES) print(buffered.length - MAX_NOTE_BYTES)
     },
