@@ -1,5 +1,5 @@
 /** The paths that a result may never write, whatever the user answers. No IO. */
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { MARKER_FILE } from '../../core/state/node-files.ts'
 import { VENV_MARKER_FILE } from '../../files/archive/ignore-rules.ts'
 import { RESULTS_FOLDER } from '../../files/ignored-results.ts'
