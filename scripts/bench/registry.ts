@@ -4,6 +4,7 @@
  */
 import type { Entry } from './bench.ts'
 import { DATA_BENCHES } from './data/registry.ts'
+import { ON_HOST_ROWS } from './job/on-host-rows.ts'
 import { ROWS as RSYNC_ROWS } from './job/rsync-rows.ts'
 import { LAB_BENCHES } from './lab/registry.ts'
 import { MAP_BENCHES } from './map/registry.ts'
@@ -54,7 +55,7 @@ const MAIN_BENCHES: Entry[] = [
     isBlackBox: true,
     load: async () => (await import('./job/small-files.ts')).growthBench
   },
-  ...RSYNC_ROWS.map((row) => ({
+  ...[...RSYNC_ROWS, ...ON_HOST_ROWS].map((row) => ({
     names: [row.name],
     isBlackBox: true,
     load: async () => (await import('./job/beside-rsync.ts')).benchOf(row)

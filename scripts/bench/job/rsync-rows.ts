@@ -31,10 +31,10 @@ export interface Row {
   usesPythonClient?: boolean
 }
 
-const MB = 1_000_000
+export const MB = 1_000_000
 
 /** A program that reads all files below the current directory, and fails unless they have this many bytes. */
-const reads = (bytes: string): string => `find . -name '*.bin' -exec cat {} + | wc -c | grep -x ${bytes}`
+export const reads = (bytes: string): string => `find . -name '*.bin' -exec cat {} + | wc -c | grep -x ${bytes}`
 const pushed = (program: string): string => `push input && remote "cd input && ${program}"`
 const asDataset = (program: string): Pick<Row, 'swarm' | 'peer'> => ({
   swarm: `job -C empty --data set=input -- "cd \\$SWARM_DATA/set && ${program}"`,
@@ -42,7 +42,7 @@ const asDataset = (program: string): Pick<Row, 'swarm' | 'peer'> => ({
 })
 
 const SMALL_FILES = { prepare: 'small_files input $SIZE', ...asDataset(reads('$((SIZE * 2000))')) }
-const LARGE_FILE = 'mkdir input && eval "$NOISE $SIZE" > input/large.bin'
+export const LARGE_FILE = 'mkdir input && eval "$NOISE $SIZE" > input/large.bin'
 const UPLOAD = {
   size: 400 * MB,
   prepare: LARGE_FILE,
