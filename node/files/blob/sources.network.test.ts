@@ -15,7 +15,7 @@ import { RemoteDataset, type ServedBlob } from './source.ts'
 import { blobRoute } from './http-route.ts'
 import { HttpSource } from './http-source.ts'
 import { StreamSource } from './stream-source.ts'
-import { fetchFile } from './fetch-file.ts'
+import { fetchFile } from './single-file/fetch-file.ts'
 import { BlobKind, decodeReply, decodeRequest, encodeReply, encodeRequest, readRanges, writeRanges } from './wire.ts'
 
 /** One test after the other: nodes that all start at the same time use up the time that a fetch has. */

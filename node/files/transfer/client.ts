@@ -10,7 +10,7 @@ import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/mes
 import { BlobError } from '../blob/errors.ts'
 import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
-import { fetchFile, type FetchFileOptions } from '../blob/fetch-file.ts'
+import { fetchFile, type FetchFileOptions } from '../blob/single-file/fetch-file.ts'
 import { parseSetProgress, type SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'

@@ -2,7 +2,7 @@ import { appendFile, copyFile, readdir, readFile, stat, writeFile } from 'node:f
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import test from 'ava'
-import { fetchFile } from '../blob/fetch-file.ts'
+import { fetchFile } from '../blob/single-file/fetch-file.ts'
 import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
 import { BlobKind } from '../blob/wire.ts'

@@ -5,13 +5,13 @@
  */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
-import { BlobError, BlobErrorCode } from './errors.ts'
-import { trySources } from './fetch-manifest.ts'
-import type { FetchEvent } from './fetch-types.ts'
-import { fetchBlob } from './fetch.ts'
+import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
+import { BlobError, BlobErrorCode } from '../errors.ts'
+import { trySources } from '../fetch-manifest.ts'
+import type { FetchEvent } from '../fetch-types.ts'
+import { fetchBlob } from '../fetch.ts'
 import { FileTarget } from './file-target.ts'
-import type { BlobSource } from './source.ts'
+import type { BlobSource } from '../source.ts'
 import {
   chunkBytesFor,
   decodeBlobManifest,
@@ -19,7 +19,7 @@ import {
   fixedChunker,
   impliedManifest,
   type Manifest
-} from './manifest.ts'
+} from '../manifest.ts'
 
 /** What to fetch, from whom, and into which file. */
 export interface FetchFileOptions {

@@ -2,14 +2,14 @@
 import { createHash } from 'node:crypto'
 import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
-import type { Digest } from '../../../protocol/messages/messages.ts'
-import { writeAll } from '../../core/disk/file-bytes.ts'
-import { unlessMissing } from '../../core/disk/missing.ts'
-import { type Range, readRange } from '../../core/disk/ranges.ts'
-import { Bitfield } from './bitfield.ts'
-import { asDiskError, readExactly, sha256 } from './file-io.ts'
-import type { Manifest } from './manifest.ts'
-import type { ChunkTarget } from './source.ts'
+import type { Digest } from '../../../../protocol/messages/messages.ts'
+import { writeAll } from '../../../core/disk/file-bytes.ts'
+import { unlessMissing } from '../../../core/disk/missing.ts'
+import { type Range, readRange } from '../../../core/disk/ranges.ts'
+import { Bitfield } from '../bitfield.ts'
+import { asDiskError, readExactly, sha256 } from '../file-io.ts'
+import type { Manifest } from '../manifest.ts'
+import type { ChunkTarget } from '../source.ts'
 
 /** Keeps any valid chunks that are already on disk. The file has mode 0600, and is created when a chunk arrives. */
 export class FileTarget implements ChunkTarget, AsyncDisposable {
