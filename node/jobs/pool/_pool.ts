@@ -3,6 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import type { ClusterSlot } from '../../../protocol/pool/types.ts'
+import { freePort } from '../../core/_free-port.ts'
 import { type Membership, saveMembership } from '../../core/config/membership.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
@@ -67,7 +68,8 @@ export interface TestPoolOptions {
 export async function testPool(t: ExecutionContext, options: TestPoolOptions = {}) {
   const { stage = { program: async () => 0 }, overrides = {} } = options
   const network = await TestNetwork.create(t, stage, overrides)
-  const owner = await (options.startOwner?.(network) ?? network.start('owner', 'requester', {}, { allow: 'friends' }))
+  const ownerFlags = { allow: 'friends', listen: await lastingAddress() }
+  const owner = await (options.startOwner?.(network) ?? network.start('owner', 'requester', {}, ownerFlags))
   const token = readToken(owner.tokens.create({ mine: true, expiresAt: Date.now() + 3_600_000 }).token) as Membership
   const file = join(network.dir, 'pool.json')
   writeFileSync(file, JSON.stringify({ max: 2, idle: '1s', gpus: '', cpus: 2, memoryMib: 2560, ...options.file }))
@@ -84,7 +86,7 @@ export async function testPool(t: ExecutionContext, options: TestPoolOptions = {
   )
   const startPool = async (flags: Record<string, string> = {}): Promise<SwarmNode> =>
     await machine('pool', { pool: file, metrics: 'true', ...flags }, { poolBackend: cluster })
-  const pool = await startPool()
+  const pool = await startPool({ listen: await lastingAddress() })
   t.teardown(async () => {
     await network.nodes.get('pool')?.close()
     await Promise.allSettled([...cluster.slots.values()].map(async ({ node }) => await node))
@@ -93,6 +95,11 @@ export async function testPool(t: ExecutionContext, options: TestPoolOptions = {
   // A node's start waits only a few seconds for its owner, and until then `--only mine` allows nobody.
   await soon(() => pool.ownerLink.view?.hasJoined === true)
   return { network, owner, token, pool, cluster, startPool, machine, soon }
+}
+
+/** An address that stays free while a test restarts its node. */
+async function lastingAddress(): Promise<string> {
+  return `/ip4/127.0.0.1/tcp/${await freePort()}`
 }
 
 export const ONE = { needs: { ...needs, nodes: 1 }, only: 'mine' }

@@ -84,7 +84,8 @@ test('a URL is fetched with credentials that stay here, and must match its hash'
   await t.throwsAsync(ask('code', 'wrong'), { message: /needs lab .*401/ })
 })
 
-test('a locked package of a private index is fetched with the login of uv or .netrc', async (t) => {
+// Other tests of this worker can block its event loop for longer than the index may take to answer.
+test.serial('a locked package of a private index is fetched with the login of uv or .netrc', async (t) => {
   const url = `http://${await privateHost(t)}/simple`
   const project = {
     'pyproject.toml': `[[tool.uv.index]]\nname = "our-lab"\nurl = "${url}"\nexplicit = true`,
@@ -98,8 +99,8 @@ test('a locked package of a private index is fetched with the login of uv or .ne
     { UV_INDEX_OUR_LAB_USERNAME: 'me', UV_INDEX_OUR_LAB_PASSWORD: 'secret' }
   ]
   for (const login of logins) {
-    const { files, text } = await send(t, project, login)
-    t.deepEqual(files, { [WHEEL]: 'code' })
+    const { files, text, unfetched } = await send(t, project, login)
+    t.deepEqual(files, { [WHEEL]: 'code' }, unfetched?.join())
     t.notRegex(text, /secret|127\.0/)
   }
   const { unfetched, optional } = await send(t, project)
