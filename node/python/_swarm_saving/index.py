@@ -15,7 +15,7 @@ from typing import Any
 from swarm import storage
 
 # A file: `by` (attempt and member), `size` and `mtime`, and a `link` or else `mode`, `crc`, and a `key` or `parts`.
-# Of a sparse file, only its `pieces` are stored, side by side, and `crc` is theirs.
+# Of a sparse file, only its `pieces` are stored, side by side, and `crc` covers them and their offsets.
 # Hard links to one file have the same `twin`. A file that was still being written has `open`.
 Entry = dict[str, Any]
 # The values of `open`: text that ends with a whole line, and anything else.

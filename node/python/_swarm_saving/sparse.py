@@ -18,11 +18,14 @@ _MIN_HOLE_BYTES = 1 << 20
 
 
 def pieces_of(descriptor: int, size: int) -> Pieces:
+    """A file that is mostly data counts as one piece, since only such a file is backed up by its new bytes."""
     pieces = [(0, 0)]
     for start, end in [*holes.pieces(descriptor, size), (size, size)]:
         if start - pieces[-1][1] < _MIN_HOLE_BYTES:
             start = pieces.pop()[0]
         pieces.append((start, end))
+    if sum(end - start for start, end in pieces) > size / 2:
+        return [(0, size)]
     return [(start, end) for start, end in pieces if start < end]
 
 

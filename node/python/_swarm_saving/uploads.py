@@ -124,6 +124,8 @@ class Uploads:
                 parts, crc = [*parts, part], rest.crc
             if path in snapshot.pieces:
                 entry["pieces"] = snapshot.pieces[path]
+                # The same bytes at other offsets are another content.
+                crc = zlib.crc32(repr(entry["pieces"]).encode(), crc)
             is_whole = len(parts) == 1 and not parts[0][0].endswith(PACK) and "pieces" not in entry
             entry.update(
                 {"key": parts[0][0]} if is_whole else {"parts": parts}, size=mark.size, mode=mark.mode & 0o777, crc=crc

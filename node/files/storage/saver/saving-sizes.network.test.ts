@@ -119,6 +119,20 @@ print(filecmp.cmp(file.name, restored, shallow=False), os.stat(restored).st_bloc
     t.true(statSync(file).blocks * 512 < MIB)
   })
 
+test('sparse files differ by the offsets of their data, and one that is mostly data is saved as a whole', async (t) => {
+  const [member] = await openGang(t, ['a'], { maxBytes: 39 * MIB })
+  const program = `
+one = Member("one", max_bytes=${39 * MIB})
+for name, at, count in (("early", 4 << 20, 4096), ("late", 8 << 20, 4096), ("dense", 2 << 20, 18 << 20)):
+    with one.open(name, "w", "") as file:
+        file.truncate(20 << 20)
+        os.pwrite(file.fileno(), b"x" * count, at)
+one.rest()
+early, late, dense = (one.saved[f"work/{name}"] for name in ("early", "late", "dense"))
+print(early["crc"] != late["crc"], "pieces" in early, "pieces" in dense)`
+  t.deepEqual(await runOn(t, member!, program), ['True True False'])
+})
+
 for (const name of ['model.pt', 'vectors.dat', 'data/set.tar'])
   test(`the last backup stays whole while the next ${name} does not fit`, async (t) => {
     const program = `
