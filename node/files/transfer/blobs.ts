@@ -90,7 +90,8 @@ export class BlobStore {
   /**
    * Downloads a file unless the owner already has it. `fetch` receives the path of the partial file, which may have
    * data from an earlier try, and completes it. Concurrent calls share one download. The file is durable when this
-   * resolves, so its sources may delete their copies. If `fetch` has already used the file up, it resolves with `discard`.
+   * resolves, so its sources may delete their copies. If `fetch` has used the file up, it resolves with `discard`,
+   * and the next call downloads it again.
    */
   async obtain(
     blob: Blob,

@@ -60,7 +60,8 @@ export class FileTarget implements ChunkTarget, AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await (await this.#handle)?.close()
+    // A failure to open has been thrown already. Throwing it again would hide its code.
+    await (await this.#handle?.catch(() => undefined))?.close()
   }
 
   #addToHash(chunk: Uint8Array): void {
