@@ -42,8 +42,12 @@ export class KnownDigests {
 
   async save(): Promise<void> {
     if (!this.#hasNew) return
-    await mkdir(dirname(this.#file), { recursive: true })
-    await replaceFile(this.#file, JSON.stringify([...this.#current]))
+    try {
+      await mkdir(dirname(this.#file), { recursive: true })
+      await replaceFile(this.#file, JSON.stringify([...this.#current]))
+    } catch {
+      // The next upload hashes the files again.
+    }
   }
 }
 

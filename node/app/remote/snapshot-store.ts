@@ -210,7 +210,6 @@ export class SnapshotStore {
     { now = Date.now(), roomFor, keepsSpare = false }: SweepOptions = {}
   ): Promise<void> {
     const spareFile = join(this.root, 'claims', SPARE_CLAIM)
-    const spare = this.#readClaims().find(({ file }) => file === spareFile)
     let lastEnded: Claim | undefined
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
@@ -237,8 +236,6 @@ export class SnapshotStore {
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
     if (unsubmitted.some((id) => !existsSync(join(this.root, SNAPSHOTS_FOLDER, id)))) return
-    // The files of an old spare have long been unused, although its removal has just changed their ctime.
-    const isSpareOld = lastEnded === undefined && now - (spare?.claimedAt ?? now) > UNUSED_TTL_MS
     const pause = pacer()
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.root, folder))) {
@@ -247,7 +244,7 @@ export class SnapshotStore {
         const info = lstatSync(path, { throwIfNoEntry: false })
         if (info === undefined) continue
         const isOld = now - info.ctimeMs > UNUSED_TTL_MS
-        const isUnwanted = roomFor === undefined ? isOld || isSpareOld : !(name in roomFor.files)
+        const isUnwanted = roomFor === undefined ? isOld : !(name in roomFor.files)
         if (folder === 'partial' ? isOld : info.nlink === 1 && isUnwanted) await rm(path, { recursive: true })
       }
   }
