@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto'
 import fs, { type Stats } from 'node:fs'
 import { dirname, join } from 'node:path'
-import pMap from 'p-map'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
@@ -30,8 +29,6 @@ export interface WriteOptions<W> {
   prepare?: (batch: Batch<W>) => Promise<void>
   /** Runs just before a path is replaced or removed. It compares again, and throws to keep what is there. */
   makeWay?: (write: W, staged: string) => Promise<void>
-  /** How many files are staged at a time. */
-  concurrency?: number
   signal?: AbortSignal | undefined
 }
 
@@ -52,28 +49,26 @@ export class LinkAboveError extends Error {}
  */
 export async function writeTree<W extends Write>(
   writes: readonly W[],
-  { stagingPath = besideOf, prepare, makeWay, concurrency = 1, signal }: WriteOptions<W> = {}
+  { stagingPath = besideOf, prepare, makeWay, signal }: WriteOptions<W> = {}
 ): Promise<Map<W, unknown>> {
   const errors = new Map<W, unknown>()
   const pause = pacer()
-  const forEach = async (some: readonly W[], step: (write: W) => Promise<void> | void, atOnce = 1): Promise<void> => {
+  const forEach = async (some: readonly W[], step: (write: W) => Promise<void> | void): Promise<void> => {
     let checkedFolder = ''
-    let diskFull: Error | undefined
-    const attempt = async (write: W): Promise<void> => {
+    for (const write of some) {
       await pause()
-      if (errors.has(write) || diskFull !== undefined || signal?.aborted === true) return
+      if (signal?.aborted === true) break
+      if (errors.has(write)) continue
       try {
         if (dirname(write.path) !== checkedFolder && hasLinkAbove(write.path))
           throw new LinkAboveError(`${write.path} would be written through a link`)
         checkedFolder = dirname(write.path)
         await step(write)
       } catch (error) {
-        if (isDiskFull(error)) diskFull = error as Error
+        if (isDiskFull(error)) throw error
         errors.set(write, error)
       }
     }
-    await pMap(some, attempt, { concurrency: atOnce })
-    if (diskFull !== undefined) throw diskFull
     signal?.throwIfAborted()
   }
 
@@ -112,7 +107,7 @@ export async function writeTree<W extends Write>(
 
   try {
     await forEach(folders, stage)
-    await forEach(entries, stage, concurrency)
+    await forEach(entries, stage)
     await syncFiles([...staged].flatMap(([write, path]) => (write.type !== 'link' && !errors.has(write) ? path : [])))
     await prepare?.({ errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
     await forEach([...removals, ...entries], commit)
