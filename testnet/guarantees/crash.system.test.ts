@@ -164,7 +164,7 @@ for (const [index, row] of appendingRows.entries())
     const refused = await submit()
     t.is(refused.code, 2, refused.stderr)
     t.regex(refused.stderr, new RegExp(`without .*${file}.*job apply ${job} --undo`, 's'))
-    t.is(applied.code, 0, applied.stderr)
+    t.is(applied.code, row.comesBack ? 125 : 0, applied.stderr)
 
     await swarm('job', 'apply', job, '--undo')
     const anew = await submit()

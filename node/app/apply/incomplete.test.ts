@@ -8,6 +8,7 @@ const OUTPUT = { 'out/rows': '1', 'swarm-output.txt': 'out/rows\n' }
 const ROWS: Record<string, [Tree[], string[]]> = {
   'all files in the project': [[{ cursor: '1', rows: '1' }], []],
   'no progress in the project': [[{ ...OUTPUT, 'swarm-home/rows': '1' }], []],
+  'an empty directory in the output': [[{ ...OUTPUT, 'out/plots': '/' }], []],
   'a cursor beside the output': [[{ ...OUTPUT, 'out/cursor': '1' }], ['$SWARM_OUTPUT/out/rows']],
   'a consumed input': [[{ ...OUTPUT, 'swarm-deleted.txt': 'input\n' }], ['$SWARM_OUTPUT/out/rows']],
   'a cursor on another member': [[{ cursor: '1' }, OUTPUT], ['$SWARM_OUTPUT/out/rows']],

@@ -41,7 +41,9 @@ export async function noteUnresumable(
     ...outside.map(({ path }) => (isWithin(path, record.home) ? `~/${relative(record.home, path)}` : path))
   ]
   // Without progress in the project, a new job begins anew, which loses nothing.
-  const hasProgress = files.some((file) => isInProject(file) && file.action !== 'keep' && !outputs.has(file.from))
+  const hasProgress = files.some(
+    (file) => isInProject(file) && file.type !== 'folder' && file.action !== 'keep' && !outputs.has(file.from)
+  )
   if (paths.length === 0 || !hasProgress) return
   await makeFolder(notesFolder(dataDir, rootOf(record)), 0o700)
   await replaceFile(noteFile(dataDir, record), JSON.stringify(paths.slice(0, MAX_PATHS)))

@@ -31,9 +31,6 @@ export const NOTES = [
   OUTPUT_NOTE
 ]
 
-/** The line that `pack.py` adds to `LOST_NOTE` for a provider that has come back. */
-export const RESTART_LOSS = "/tmp and the last writes: they may be missing, because the provider's node restarted"
-
 /** The maximum number of missing files listed in `reason`. The rest appear only in the notes. */
 const MAX_LISTED_FILES = 10
 const MAX_REASON_LENGTH = 2000

@@ -1,7 +1,6 @@
 import test from 'ava'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
-import { RESTART_LOSS } from '../../../files/transfer/result-notes.ts'
 import type { JobResult, JobView } from '../../../jobs/job.ts'
 import { earlierMembers, isWholeAfterCrash } from './result.ts'
 
@@ -22,18 +21,13 @@ test('the members of an attempt count for the result if it started, since a rest
 
 const own = { missing: false, reason: '', sizeBytes: 1 }
 const backup = { ...own, reason: 'its last backup', isBackup: true }
-const restarted = { ...own, reason: RESTART_LOSS }
+const restarted = { ...own, reason: '/tmp and the last writes: they may be missing' }
 const CRASHES: Record<string, [object[], EndCause, boolean]> = {
   'a whole backup': [[backup], EndCause.driverLost, true],
-  'the files of a provider that is back': [[restarted, own], EndCause.driverLost, true],
+  'the files of a provider that is back': [[restarted, own], EndCause.driverLost, false],
   'a backup with a torn file': [[{ ...backup, isBackup: undefined }], EndCause.driverLost, false],
   'a backup beside newer files': [[backup, own], EndCause.driverLost, false],
   'files without those of one member': [[restarted, { ...own, missing: true }], EndCause.driverLost, false],
-  'files that did not all fit': [
-    [{ ...own, reason: `${RESTART_LOSS}; model.pt: too large` }],
-    EndCause.driverLost,
-    false
-  ],
   'the backup of a program that went on to its end': [[backup], EndCause.succeeded, false]
 }
 

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
-import { RESTART_LOSS } from '../../../files/transfer/result-notes.ts'
 import type { JobResult, JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { statOf } from '../../../files/tree/disk.ts'
@@ -60,13 +59,9 @@ export function isWholeBackup({ providers }: JobResult): boolean {
   return others.length < providers.length && others.every(isEmpty)
 }
 
-/** Whether the result has all that the job had written at a crash: a whole backup, or the files of a provider that is back. */
+/** Whether the result is a whole backup of a job that ended in a crash. A provider that is back has lost `/tmp`. */
 export function isWholeAfterCrash(result: JobResult, { outcome }: JobView): boolean {
-  if (!wasInterrupted(outcome) || result.dropped !== undefined) return false
-  return (
-    isWholeBackup(result) ||
-    result.providers.every(({ missing, reason }) => !missing && [RESTART_LOSS, ''].includes(reason))
-  )
+  return wasInterrupted(outcome) && result.dropped === undefined && isWholeBackup(result)
 }
 
 /** Whether a provider was lost while the program ran. A job that waits for a silent one may have been canceled. */
