@@ -332,8 +332,9 @@ interface DecodedManifest {
 
 function decode(bytes: Uint8Array): DecodedManifest {
   try {
-    // An absent field reads as its default. The reader of a `Buffer` decodes names much faster.
-    return wire.BlobManifest.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)) as DecodedManifest
+    // The reader of a `Buffer` decodes names much faster.
+    const message = wire.BlobManifest.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
+    return wire.BlobManifest.toObject(message, { defaults: true, longs: Number }) as DecodedManifest
   } catch (cause) {
     throw invalidManifestError('it is not a protobuf message', cause)
   }
