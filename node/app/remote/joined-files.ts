@@ -42,22 +42,26 @@ export function inBatches<E extends Entry>(entries: readonly E[]): E[][] {
 /** Each frame is valid only until the next one. */
 function* framesOf(files: readonly FileToSend[], header: unknown): Generator<Buffer> {
   yield Buffer.from(JSON.stringify(header))
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES)
   for (const file of files) {
     let problem = ''
     try {
-      yield* chunksOf(file, buffer)
+      yield* chunksOf(file)
     } catch (error) {
       problem = (error as Error).message
     }
-    yield buffer.subarray(0, 0)
+    yield Buffer.alloc(0)
     yield Buffer.from(problem)
   }
 }
 
-function* chunksOf({ path, maxBytes }: FileToSend, buffer: Buffer): Generator<Buffer> {
+/**
+ * Each chunk is valid only until the next one.
+ * @param flags further flags for `open`
+ */
+export function* chunksOf({ path, maxBytes }: FileToSend, flags = 0): Generator<Buffer> {
+  const buffer = Buffer.allocUnsafe(Math.min(maxBytes, CHUNK_BYTES))
   // A FIFO that has taken the file's place would wait for a writer.
-  const fd = openSync(bytesOf(path), constants.O_RDONLY | constants.O_NONBLOCK)
+  const fd = openSync(bytesOf(path), constants.O_RDONLY | constants.O_NONBLOCK | flags)
   try {
     for (let at = 0; at < maxBytes; ) {
       const length = readSync(fd, buffer, 0, Math.min(buffer.length, maxBytes - at), at)
@@ -70,7 +74,7 @@ function* chunksOf({ path, maxBytes }: FileToSend, buffer: Buffer): Generator<Bu
   }
 }
 
-function* withLengths(frames: Iterable<Buffer>): Generator<Buffer> {
+export function* withLengths(frames: Iterable<Buffer>): Generator<Buffer> {
   const length = Buffer.alloc(LENGTH_BYTES)
   for (const frame of frames) {
     length.writeUInt32BE(frame.length)

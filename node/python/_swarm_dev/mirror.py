@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import io
 import json
 import os
 import signal
@@ -23,22 +24,38 @@ from _swarm_files import changes, volumes
 
 WORK, SENT, LAYER = sys.argv[1:]
 WORK = _swarm_root.WORK if WORK == "/work" else WORK
-READ_BYTES = 4 << 20
+WRITER = state.path(state.WRITER)
+INPUT_BYTES = 64 << 10
 
 
-def check_in() -> None:
+def check_writer() -> None:
     """Old edits may still arrive over a connection that the requester has replaced."""
-    with open(state.path(state.WRITER)) as file:
-        if file.read() != str(os.getpid()):
+    with open(WRITER, "rb", buffering=0) as file:
+        if file.read(32) != b"%d" % os.getpid():
             sys.exit("another process syncs this session")
-    state.touch(state.HEARTBEAT)
+
+
+class Input(io.RawIOBase):
+    """Sends the answers only before it waits for more requests, so that those of one batch share a frame."""
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        sys.stdout.flush()
+        count = os.readv(0, [buffer])
+        check_writer()
+        state.touch(state.HEARTBEAT)
+        return count
+
+
+INPUT = io.BufferedReader(Input(), INPUT_BYTES)
 
 
 def receive(count: int) -> bytes:
-    data = sys.stdin.buffer.read(count)
+    data = INPUT.read(count)
     if len(data) < count:
         sys.exit("the connection was lost")
-    check_in()
     return data
 
 
@@ -83,10 +100,14 @@ def status(use: bool) -> dict[str, Any]:
     return {"work": WORK, "isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
 
 
-def read(path: str, offset: int) -> str:
-    with open(path, "rb") as file:
-        file.seek(offset)
-        return base64.b64encode(file.read(READ_BYTES)).decode()
+def read(path: str, offset: int, count: int) -> str:
+    """Empty if the file cannot be read, which must not fail the other files of its batch."""
+    try:
+        with open(path, "rb") as file:
+            file.seek(offset)
+            return base64.b64encode(file.read(count)).decode()
+    except OSError:
+        return ""
 
 
 def touched() -> list[str]:
@@ -118,7 +139,7 @@ OPERATIONS: dict[str, Any] = {
     "put": put,
     "times": set_times,
     "status": status,
-    "read": read,
+    "read": lambda ranges: [read(*each) for each in ranges],
     "touched": touched,
     "tell": activity.broadcast,
     "uploaded": lambda: list(tree.listing(SENT)),
@@ -132,12 +153,12 @@ def main() -> None:
     # This removes a file that is half written.
     signal.signal(signal.SIGHUP, lambda *_: sys.exit(1))
     os.chdir(WORK)
-    with open(state.path(state.WRITER), "w") as file:
+    with open(WRITER, "w") as file:
         file.write(str(os.getpid()))
-    for line in sys.stdin.buffer:
-        check_in()
+    for line in INPUT:
+        check_writer()
         name, *arguments = json.loads(line)
-        print(json.dumps(OPERATIONS[name](*arguments)), flush=True)
+        print(json.dumps(OPERATIONS[name](*arguments)))
 
 
 try:

@@ -10,13 +10,16 @@ READY, USED, HEARTBEAT, SYNCED, WRITER, SHELL = "ready", "used", "heartbeat", "s
 
 
 def path(name: str) -> str:
-    os.makedirs(FOLDER, exist_ok=True)
+    if not os.path.isdir(FOLDER):
+        os.makedirs(FOLDER, exist_ok=True)
     return os.path.join(FOLDER, name)
 
 
 def touch(name: str) -> None:
-    with open(path(name), "a") as file:
-        os.utime(file.fileno())
+    try:
+        os.utime(os.path.join(FOLDER, name))
+    except FileNotFoundError:
+        open(path(name), "a").close()
 
 
 def touched_at(name: str) -> float:

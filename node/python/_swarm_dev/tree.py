@@ -7,6 +7,7 @@ SHA-256 for a file.
 from __future__ import annotations
 
 import contextlib
+import functools
 import glob
 import hashlib
 import itertools
@@ -16,6 +17,7 @@ import shutil
 import stat
 import time
 from collections.abc import Iterable, Iterator
+from typing import TextIO
 
 from _swarm_dev import state
 from _swarm_files import prepared
@@ -29,7 +31,7 @@ def version_of(path: str) -> str:
         if not stat.S_ISREG(mode):
             return "d" if stat.S_ISDIR(mode) else "?"
         digest = hashlib.sha256()
-        with open(path, "rb") as file:
+        with open(path, "rb", buffering=0) as file:
             for block in iter(lambda: file.read(1 << 20), b""):
                 digest.update(block)
         return ("x" if mode & 0o100 else "f") + digest.hexdigest()
@@ -76,11 +78,14 @@ class Edit:
             if self.version[0] == "l":
                 os.symlink(self.version[1:], fresh)
             else:
+                digest = hashlib.sha256()
                 with open(fresh, "wb") as file:
-                    file.writelines(content)
-                os.chmod(fresh, 0o755 if self.version[0] == "x" else 0o644)
-            if version_of(fresh) != self.version:
-                return False
+                    for block in content:
+                        digest.update(block)
+                        file.write(block)
+                    os.fchmod(file.fileno(), 0o755 if self.version[0] == "x" else 0o644)
+                if digest.hexdigest() != self.version[1:]:
+                    return False
             now = version_of(self.path)
             # A program may have the file open, and would go on writing to the replaced one.
             if now != self.version:
@@ -139,7 +144,15 @@ def set_time(path: str, version: str, mtime_ms: float) -> None:
                 _record(path)
 
 
+@functools.lru_cache(maxsize=1)
+def _synced() -> TextIO:
+    """Each line is written at once, since the session may end at any moment."""
+    return open(state.path(state.SYNCED), "a", buffering=1)
+
+
 def _record(path: str) -> None:
-    mark = prepared.mark(os.lstat(path)) if os.path.lexists(path) else ()
-    with open(state.path(state.SYNCED), "a") as file:
-        print(json.dumps({os.path.abspath(path): mark}), file=file)
+    try:
+        mark = prepared.mark(os.lstat(path))
+    except OSError:
+        mark = ()
+    _synced().write(json.dumps({os.path.abspath(path): mark}) + "\n")

@@ -106,9 +106,9 @@ export class LocalTree {
    * Streams a file, and ends early if it cannot be read. The receiver then rejects it, and the next scan finds the
    * cause.
    */
-  async *content(path: string): AsyncGenerator<Buffer> {
+  *content(path: string): Generator<Buffer> {
     try {
-      yield* blocksOf(pathIn(this.dir, path), this.entries.get(path)?.sizeBytes ?? 0)
+      yield* blocksOf(join(this.dir, path), this.entries.get(path)?.sizeBytes ?? 0)
     } catch {
       this.needsScan = true
     }
@@ -179,14 +179,13 @@ export class LocalTree {
 
   /** @param target what the session gets instead of a link's own target */
   async #read(path: string, target?: string): Promise<void> {
-    const file = pathIn(this.dir, path)
-    const info = lstatIfExists(file)
+    const info = lstatIfExists(pathIn(this.dir, path))
     if (info === undefined) return void this.entries.delete(path)
     // Programs can restore the mtime, but not the ctime.
     const stamp = [info.ino, info.mode, info.size, info.mtimeNs, info.ctimeNs].join()
     if (this.entries.get(path)?.stamp === stamp) return
     const isSettled = Date.now() - Number(info.ctimeMs) > TIMESTAMP_RESOLUTION_MS
-    const ownVersion = await versionOf(file, info).catch((cause: unknown) => {
+    const ownVersion = await versionOf(join(this.dir, path), info).catch((cause: unknown) => {
       throw unreadableFileError(this.dir, path, cause)
     })
     const version = target === undefined ? ownVersion : `l${target}`

@@ -2,10 +2,9 @@
  * Downloads the changes made inside a `swarm dev` session into the working directory, on the user's request. A file's
  * version is `f` (or `x` if executable) plus its hash, or `l` plus a symlink's target.
  */
-import { createWriteStream } from 'node:fs'
+import { closeSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
-import { bytesOf, pathIn } from '../../../files/archive/byte-names.ts'
+import { pathIn } from '../../../files/archive/byte-names.ts'
 import { isCredentialPath } from '../../../files/archive/credentials.ts'
 import { IGNORE_FILES } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
@@ -18,6 +17,10 @@ import { isTemporary, type LocalTree } from './local-tree.ts'
 import type { RemoteTree } from './remote-tree.ts'
 import { formatPathList, type SyncContext } from './push.ts'
 import { ABSENT_VERSION, DIRECTORY_VERSION, lstatIfExists, isFileVersion, versionOf } from './version.ts'
+
+/** The most that one request reads. */
+const BATCH_BYTES = 4 << 20
+const BATCH_FILES = 1000
 
 export interface PullRequest {
   /** Relative to the working directory. If empty, pulls everything. */
@@ -43,6 +46,7 @@ interface Change {
 }
 
 type ChangeWrite = Write & { change: Change }
+type ReadFile = (file: Change) => AsyncGenerator<Buffer>
 
 export async function pull(context: SyncContext, { paths, dryRun }: PullRequest): Promise<PullResult> {
   const { tree, baseline, remote } = context
@@ -75,6 +79,7 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
   for (const [index, path] of [...sizes.keys()].entries())
     if (versions[index]?.startsWith('l')) links.set(path, versions[index].slice(1))
   const writes: ChangeWrite[] = []
+  const read = batchReader(remote, writes)
   const report = (path: string, version: string): void => {
     if (version !== DIRECTORY_VERSION) result.files.push(path)
     else if (!parents.has(path)) result.files.push(`${path}/`)
@@ -89,13 +94,13 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
         throw new Error('it decides what is uploaded, so it is pulled only by name')
       await checkLink(tree, path, links)
       if (dryRun) report(path, version)
-      else writes.push(writeOf(context, { path, version, sizeBytes, mtimeMs: times.get(path) }))
+      else writes.push(writeOf(context, { path, version, sizeBytes, mtimeMs: times.get(path) }, read))
     } catch (error) {
       failed.push({ path, reason: (error as Error).message })
     }
   }
   const makeWay = async ({ path, change }: ChangeWrite): Promise<void> => {
-    if (!baseline.isAtVersion(change.path, await versionOf(bytesOf(path))))
+    if (!baseline.isAtVersion(change.path, await versionOf(path)))
       throw new Error('the local file has changes that are not synced')
   }
   const errors = await writeTree(writes, { makeWay }).finally(() => (tree.needsScan ||= writes.length > 0))
@@ -162,7 +167,7 @@ function checkPullSize(files: Array<[string, number]>): void {
   throw new Error(`the changes exceed ${formatMib(maxBytes)} (${largest}); name the paths that you want`)
 }
 
-function writeOf({ tree, baseline, remote }: SyncContext, change: Change): ChangeWrite {
+function writeOf({ tree, baseline }: SyncContext, change: Change, read: ReadFile): ChangeWrite {
   const { path, version, mtimeMs } = change
   const isLink = version.startsWith('l')
   const isFolder = version === DIRECTORY_VERSION
@@ -176,17 +181,36 @@ function writeOf({ tree, baseline, remote }: SyncContext, change: Change): Chang
   if (isLink) return { path: target, change, mtimeMs, type: 'link', target: version.slice(1) }
   const create = async (staged: string): Promise<void> => {
     const fd = createFile(staged, version.startsWith('x') ? 0o777 : 0o666, statOf(target))
-    await pipeline(remoteBlocks(remote, change), createWriteStream('', { fd }))
-    if ((await versionOf(bytesOf(staged))) !== version) throw new Error('it changed while it was downloaded')
+    try {
+      for await (const block of read(change)) writeFileSync(fd, block)
+    } finally {
+      closeSync(fd)
+    }
+    if ((await versionOf(staged)) !== version) throw new Error('it changed while it was downloaded')
   }
   return { path: target, change, mtimeMs, type: 'file', create }
 }
 
-async function* remoteBlocks(remote: RemoteTree, { path, sizeBytes }: Change): AsyncGenerator<Buffer> {
-  for (let offset = 0; offset < sizeBytes; ) {
-    const block = Buffer.from(await remote.request('read', path, offset), 'base64')
-    if (block.length === 0) return
-    offset += block.length
-    yield block
+/** Each request also fetches the next files of `writes` that fit, so that a small file costs no round trip. */
+function batchReader(remote: RemoteTree, writes: readonly ChangeWrite[]): ReadFile {
+  let fetched = new Map<Change, string | undefined>()
+  const fetch = async (first: Change, offset: number): Promise<void> => {
+    const firstBytes = Math.min(first.sizeBytes - offset, BATCH_BYTES)
+    const ranges = new Map([[first, [first.path, offset, firstBytes]]])
+    let roomBytes = BATCH_BYTES - firstBytes
+    for (const { type, change } of writes.slice(writes.findIndex((write) => write.change === first) + 1)) {
+      if (type !== 'file') continue
+      roomBytes -= change.sizeBytes
+      if (roomBytes < 0 || ranges.size === BATCH_FILES) break
+      ranges.set(change, [change.path, 0, change.sizeBytes])
+    }
+    const blocks = await remote.request('read', [...ranges.values()])
+    fetched = new Map([...ranges.keys()].map((change, index) => [change, blocks[index]]))
+  }
+  return async function* (file) {
+    for (let offset = 0; offset < file.sizeBytes; offset += BATCH_BYTES) {
+      if (offset > 0 || !fetched.has(file)) await fetch(file, offset)
+      yield Buffer.from(fetched.get(file) ?? '', 'base64')
+    }
   }
 }

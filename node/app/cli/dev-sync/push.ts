@@ -68,23 +68,19 @@ async function send({ tree, baseline, remote, admit, notify }: SyncContext, path
   await baseline.save()
   const changedWhileReading: string[] = []
   const problems: string[] = []
-  const responses: Array<Promise<void>> = []
-  for (const path of [...deleted, ...present]) {
+  const edits = [...deleted, ...present].map((path) => {
     const version = tree.version(path)
     const content = isFileVersion(version) ? tree.content(path) : []
-    const { answer } = await remote.put([path, version, baseline.possible(path)], content)
+    return { path, version, replaces: baseline.possible(path), content }
+  })
+  await remote.put(edits, ({ path, version }, { isDone, kept, problem }) => {
     // `kept` lists conflicts: each path, and the name under which its remote version was kept.
-    const handled = answer.then(({ isDone, kept, problem }) => {
-      for (const [original, copy] of kept)
-        notify(`${shownName(original)} changed on both sides; the remote version was renamed to ${shownName(copy)}`)
-      if (isDone) baseline.confirm(path, version)
-      else if (problem === undefined) changedWhileReading.push(path)
-      else problems.push(`${shownName(path)} (${problem})`)
-    })
-    handled.catch(() => {})
-    responses.push(handled)
-  }
-  await Promise.all(responses)
+    for (const [original, copy] of kept)
+      notify(`${shownName(original)} changed on both sides; the remote version was renamed to ${shownName(copy)}`)
+    if (isDone) baseline.confirm(path, version)
+    else if (problem === undefined) changedWhileReading.push(path)
+    else problems.push(`${shownName(path)} (${problem})`)
+  })
   await baseline.save()
   if (problems.length > 0) throw new Error(`cannot write ${someNames(problems, 3)} in the session`)
   if (largePushSummary !== '' && changedWhileReading.length === 0)

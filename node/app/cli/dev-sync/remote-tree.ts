@@ -3,6 +3,8 @@
  * The script ships with the provider's release, so its file name is part of the protocol.
  */
 import * as z from 'zod'
+import { gather } from '../../../core/disk/gather.ts'
+import { withLengths } from '../../remote/joined-files.ts'
 import type { RemoteProgram } from '../copy/remote-program.ts'
 
 const IDLE_TIMEOUT_MS = 60_000
@@ -11,7 +13,8 @@ const MAX_RESPONSE_CHARS = 128 << 20
 /**
  * The response schema of each operation. In `put`, `kept` lists conflicts: each path, and the name to which its remote
  * version was moved. In `status`, `work` is the remote working directory. `tell` shows a message to the user in the
- * session. `changed` has the path, size and time of each entry, and a directory has no size.
+ * session. `changed` has the path, size and time of each entry, and a directory has no size. `read` has
+ * each requested range of a file, in base64.
  */
 const RESPONSE_SCHEMAS = {
   put: z.object({
@@ -29,7 +32,7 @@ const RESPONSE_SCHEMAS = {
       .optional()
       .catch(undefined)
   }),
-  read: z.string(),
+  read: z.array(z.string()),
   tell: z.null(),
   times: z.null(),
   uploaded: z.array(z.tuple([z.string(), z.string()])),
@@ -41,6 +44,14 @@ const RESPONSE_SCHEMAS = {
 type Operation = keyof typeof RESPONSE_SCHEMAS
 export type MirrorResponse<Name extends Operation> = z.infer<(typeof RESPONSE_SCHEMAS)[Name]>
 
+export interface Edit {
+  path: string
+  version: string
+  /** The versions that may be replaced without a conflict. */
+  replaces: string[]
+  content: Iterable<Buffer>
+}
+
 export class RemoteTree {
   readonly #pipes: RemoteProgram['pipes']
   readonly #pendingResponses: Array<PromiseWithResolvers<string>> = []
@@ -49,7 +60,7 @@ export class RemoteTree {
   }, IDLE_TIMEOUT_MS).unref()
   #failure: Error | undefined
   #resolveWrite = (): void => {}
-  /** Requests queued while a file's content is being streamed. */
+  /** Requests queued while edits are being streamed. */
   #queuedRequests: Array<() => void> | undefined
 
   constructor({ pipes, ended }: RemoteProgram) {
@@ -75,31 +86,35 @@ export class RemoteTree {
 
   async request<Name extends Operation>(name: Name, ...args: unknown[]): Promise<MirrorResponse<Name>> {
     const response = Promise.withResolvers<string>()
-    const send = (): void => {
-      if (this.#failure !== undefined) return response.reject(this.#failure)
-      if (this.#pendingResponses.push(response) === 1) this.#idleTimer.refresh()
-      this.#pipes.write(`${JSON.stringify([name, ...args])}\n`)
-    }
+    const send = (): void => void this.#pipes.write(this.#begin(response, name, ...args))
     if (this.#queuedRequests === undefined) send()
     else this.#queuedRequests.push(send)
-    return RESPONSE_SCHEMAS[name].parse(JSON.parse(await response.promise)) as MirrorResponse<Name>
+    return parseResponse(name, await response.promise)
   }
 
   /**
-   * Sends a file. Resolves once the content is written, with a promise for the response, so that files can be
-   * pipelined. Calls must not overlap.
+   * Sends edits in batches, without waiting for responses. Each edit has its own response, so that a lost connection
+   * leaves the earlier ones confirmed. Calls must not overlap.
    */
-  async put(
-    edit: [path: string, version: string, replaces: string[]],
-    content: AsyncIterable<Buffer> | Buffer[]
-  ): Promise<{ answer: Promise<MirrorResponse<'put'>> }> {
-    const answer = this.request('put', ...edit)
-    answer.catch(() => {})
+  async put(edits: readonly Edit[], onResponse: (edit: Edit, response: MirrorResponse<'put'>) => void): Promise<void> {
+    const handled: Array<Promise<void>> = []
+    const begin = (edit: Edit): Buffer => {
+      const response = Promise.withResolvers<string>()
+      const done = response.promise.then((line) => onResponse(edit, parseResponse('put', line)))
+      done.catch(() => {})
+      handled.push(done)
+      return this.#begin(response, 'put', edit.path, edit.version, edit.replaces)
+    }
+    function* chunks(): Generator<Buffer> {
+      for (const edit of edits) {
+        yield begin(edit)
+        yield* withLengths(edit.content)
+        yield* withLengths([Buffer.alloc(0)])
+      }
+    }
     const queued: Array<() => void> = (this.#queuedRequests = [])
     try {
-      for await (const block of content) await this.#write(block)
-      await this.#write(Buffer.alloc(0))
-      return { answer }
+      for await (const batch of gather(chunks())) await this.#write(batch)
     } catch (error) {
       this.close(error as Error)
       throw error
@@ -107,6 +122,7 @@ export class RemoteTree {
       this.#queuedRequests = undefined
       for (const send of queued) send()
     }
+    await Promise.all(handled)
   }
 
   close(reason = new Error('the connection to the job was closed')): void {
@@ -117,14 +133,23 @@ export class RemoteTree {
     for (const { reject } of this.#pendingResponses.splice(0)) reject(this.#failure)
   }
 
-  async #write(block: Buffer): Promise<void> {
+  /** Returns the request's line. Lines must be written in the order of these calls. */
+  #begin(response: PromiseWithResolvers<string>, name: Operation, ...args: unknown[]): Buffer {
+    if (this.#failure !== undefined) response.reject(this.#failure)
+    else if (this.#pendingResponses.push(response) === 1) this.#idleTimer.refresh()
+    return Buffer.from(`${JSON.stringify([name, ...args])}\n`)
+  }
+
+  async #write(batch: Buffer): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
-    const length = Buffer.alloc(4)
-    length.writeUInt32BE(block.length)
     await new Promise<void>((resolve) => {
       this.#resolveWrite = resolve
-      this.#pipes.write(Buffer.concat([length, block]), () => resolve())
+      this.#pipes.write(batch, () => resolve())
     })
     this.#idleTimer.refresh()
   }
+}
+
+function parseResponse<Name extends Operation>(name: Name, line: string): MirrorResponse<Name> {
+  return RESPONSE_SCHEMAS[name].parse(JSON.parse(line)) as MirrorResponse<Name>
 }

@@ -31,11 +31,15 @@ async function setUp(t: ExecutionContext, upload: string) {
   await top(`mkdir here; (cd here; ${upload}); cp -a here sent; rm -rf sent/.git; cp -a sent work`)
   const notices: string[] = []
   const changes = new EventEmitter()
+  /** Each write is a frame that both nodes forward. */
+  const traffic = { writes: 0 }
   const connect = async (attempt: number): Promise<SyncContext> => {
     const child = spawn('python3', ['-IB', PROGRAM, ...['work', 'sent', 'none'].map((name) => join(dir, name))], {
       env
     })
     const pipes = Duplex.from({ readable: child.stdout, writable: child.stdin }).on('error', () => {})
+    const write = pipes.write.bind(pipes) as (...args: unknown[]) => boolean
+    pipes.write = (...args: unknown[]): boolean => (traffic.writes++, write(...args))
     const remote = new RemoteTree({ pipes, ended: once(child, 'close').then(() => '') })
     const tree = new LocalTree(join(dir, 'here'), [join(dir, 'here', 'variables')], () => changes.emit('change'))
     t.teardown(() => (remote.close(), tree.close()))
@@ -59,7 +63,7 @@ async function setUp(t: ExecutionContext, upload: string) {
     }
   }
   const differences = async (): Promise<string> => await top('diff -r --no-dereference -x .git here work 2>&1 || true')
-  return { top, here, there, sides, connect, edit, notices, differences }
+  return { top, here, there, sides, connect, edit, notices, differences, traffic }
 }
 
 test('every kind of edit arrives', async (t) => {
@@ -84,6 +88,48 @@ test('every kind of edit arrives', async (t) => {
   }
   t.is(await there('test ! -e .git; d/e/f'), 'runs')
   t.deepEqual(notices, [])
+})
+
+test('small files travel in batches, in both directions', async (t) => {
+  const { here, there, sides, differences, traffic, notices } = await setUp(t, 'touch a')
+  const fill = (name: string): string =>
+    `mkdir ${name}; cd ${name}; head -c 300000 /dev/urandom | split -a 3 -b 250; touch empty; head -c 5000000 /dev/urandom > xaam.big`
+  await there('mkdir up; echo remote > up/xaba')
+  await here(fill('up'))
+  sides.tree.needsScan = true
+  traffic.writes = 0
+  t.is((await push(sides)).length, 1203)
+  t.true(traffic.writes < 40, `${traffic.writes} writes`)
+  t.is(await there('cat up/xaba.remote-1; rm up/xaba.remote-1'), 'remote')
+  t.is(notices.length, 1)
+  await there(fill('down'))
+  traffic.writes = 0
+  t.is((await pull(sides, ALL)).files.length, 1202)
+  t.true(traffic.writes < 15, `${traffic.writes} round trips`)
+  t.is(await differences(), '')
+})
+
+test('a file that changes or goes during a pull does not fail the rest of its batch', async (t) => {
+  const { here, there, sides } = await setUp(t, 'touch old')
+  await there('for f in a b c d; do echo $f > $f; done')
+  const request = sides.remote.request.bind(sides.remote)
+  sides.remote.request = async (name, ...args) => {
+    if (name === 'read') await there('rm b; echo x > c')
+    return await request(name, ...args)
+  }
+  const { files, failed } = await pull(sides, ALL)
+  t.deepEqual(files, ['a', 'd'])
+  t.deepEqual(failed.map(({ path }) => path).toSorted(), ['b', 'c'])
+  t.is(await here('ls -A; cat a d'), 'a d old a d')
+})
+
+test('edits over a connection that was replaced are not applied', async (t) => {
+  const { here, there, sides, connect } = await setUp(t, 'touch a')
+  await connect(1)
+  await here('echo 1 > a')
+  sides.tree.needsScan = true
+  await t.throwsAsync(push(sides))
+  t.is(await there('cat a'), '')
 })
 
 test('times arrive, also of directories and after a touch, but a file that was changed remotely keeps its own', async (t) => {

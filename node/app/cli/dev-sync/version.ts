@@ -4,13 +4,16 @@
  */
 import { createHash } from 'node:crypto'
 import { type BigIntStats, constants, lstatSync } from 'node:fs'
-import { open, readlink } from 'node:fs/promises'
-import { nameOf } from '../../../files/archive/byte-names.ts'
+import { pacer } from '../../../core/disk/file-calls.ts'
 import { isGone } from '../../../files/archive/select.ts'
+import { nativePath, targetOf } from '../../../files/tree/disk.ts'
+import { chunksOf } from '../../remote/joined-files.ts'
 
 export const ABSENT_VERSION = ''
 export const DIRECTORY_VERSION = 'd'
-const BLOCK_BYTES = 256 << 10
+
+/** Shared by all calls, so that a scan of many small files yields too. */
+const pause = pacer()
 
 export function isFileVersion(version: string): boolean {
   return /^[fx]/.test(version)
@@ -25,12 +28,15 @@ export function lstatIfExists(file: string | Buffer): BigIntStats | undefined {
   }
 }
 
-export async function versionOf(file: string | Buffer, info = lstatIfExists(file)): Promise<string> {
+export async function versionOf(file: string, info = lstatIfExists(nativePath(file))): Promise<string> {
   try {
-    if (info?.isSymbolicLink()) return `l${nameOf(await readlink(file, { encoding: 'buffer' }))}`
+    if (info?.isSymbolicLink()) return `l${targetOf(file)}`
     if (!info?.isFile()) return info?.isDirectory() ? DIRECTORY_VERSION : ABSENT_VERSION
     const hash = createHash('sha256')
-    for await (const block of blocksOf(file, Number(info.size))) hash.update(block)
+    for (const block of blocksOf(file, Number(info.size))) {
+      hash.update(block)
+      await pause()
+    }
     return `${(info.mode & 0o100n) === 0n ? 'f' : 'x'}${hash.digest('hex')}`
   } catch (error) {
     if (isGone(error)) return ABSENT_VERSION
@@ -39,12 +45,6 @@ export async function versionOf(file: string | Buffer, info = lstatIfExists(file
 }
 
 /** Reads at most `sizeBytes`, so that a growing log still matches its version. */
-export async function* blocksOf(file: string | Buffer, sizeBytes: number): AsyncGenerator<Buffer> {
-  await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
-  for (let remainingBytes = sizeBytes; remainingBytes > 0; ) {
-    const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(remainingBytes, BLOCK_BYTES)))
-    if (bytesRead === 0) return
-    remainingBytes -= bytesRead
-    yield buffer.subarray(0, bytesRead)
-  }
+export function blocksOf(path: string, sizeBytes: number): Generator<Buffer> {
+  return chunksOf({ path, maxBytes: sizeBytes }, constants.O_NOFOLLOW)
 }
