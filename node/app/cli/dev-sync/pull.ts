@@ -172,10 +172,12 @@ function writeOf({ tree, baseline }: SyncContext, change: Change, read: ReadFile
   const isLink = version.startsWith('l')
   const isFolder = version === DIRECTORY_VERSION
   if (!isLink && !isFolder && !isFileVersion(version)) throw new Error('it cannot be read')
-  for (let parent = dirname(path); parent !== '.'; parent = dirname(parent))
-    if (lstatIfExists(pathIn(tree.dir, parent)) !== undefined && !baseline.isAtVersion(parent, DIRECTORY_VERSION))
+  for (let parent = dirname(path); parent !== '.'; parent = dirname(parent)) {
+    const info = lstatIfExists(pathIn(tree.dir, parent))
+    if (info !== undefined && !baseline.isAtVersion(parent, DIRECTORY_VERSION))
       throw new Error(`${parent} is not a synced directory here`)
-    else if (lstatIfExists(pathIn(tree.dir, parent))?.isSymbolicLink()) throw new Error(`${parent} is a symlink here`)
+    if (info?.isSymbolicLink()) throw new Error(`${parent} is a symlink here`)
+  }
   const target = join(tree.dir, path)
   if (isFolder) return { path: target, change, mtimeMs, type: 'folder' }
   if (isLink) return { path: target, change, mtimeMs, type: 'link', target: version.slice(1) }

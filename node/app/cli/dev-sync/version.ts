@@ -21,7 +21,7 @@ export function isFileVersion(version: string): boolean {
 
 export function lstatIfExists(file: string | Buffer): BigIntStats | undefined {
   try {
-    return lstatSync(file, { bigint: true })
+    return lstatSync(file, { bigint: true, throwIfNoEntry: false })
   } catch (error) {
     if (isGone(error)) return undefined
     throw error
