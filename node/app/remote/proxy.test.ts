@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
@@ -7,6 +8,8 @@ import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../files/data/_sets.ts'
 import type { SecretError } from '../../files/secrets/judge.ts'
 import { deletedError } from '../deputy/retention-text.ts'
+import { describeFailure } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { nodeRequest } from '../http/client.ts'
 import { serveSession } from './host.ts'
 import { HostLink } from './host-link.ts'
@@ -26,7 +29,8 @@ async function deputy(t: ExecutionContext, only = '') {
   }
   const map = { name: 'render', state: 'completed', output: '' }
   const socket = await serve('node', ({ method, url }, response) => {
-    const view = method === 'GET' && url === '/v1/maps/render' ? map : { job: 'j-1', only: '' }
+    const settings = { maxArchiveBytes: 4 << 20 }
+    const view = method === 'GET' && url === '/v1/maps/render' ? map : { job: 'j-1', only: '', settings }
     response.setHeader('content-type', 'application/json').end(JSON.stringify(view))
   })
   const retention = {
@@ -61,6 +65,21 @@ async function deputy(t: ExecutionContext, only = '') {
   const job = { source: { dir: '' }, command: ['true'], env: {}, output: join(dir, 'out') }
   return { dir, map, retention, results, rules, proxy, send, job }
 }
+
+test("a project beyond the host's size limit is refused before any of it is sent", async (t) => {
+  const { dir, proxy, send, job } = await deputy(t)
+  const project = join(dir, 'project')
+  mkdirSync(project)
+  const submit = async (content: Buffer): Promise<number> => {
+    writeFileSync(join(project, 'model.pt'), content)
+    return await send('POST', '/v1/jobs', { ...job, source: { dir: project } })
+  }
+  t.is(await submit(randomBytes(12 << 20)), 500)
+  t.like(describeFailure(proxy.failure), { code: 'ERR_ARCHIVE_TOO_LARGE', exitCode: ExitCode.usage })
+  t.regex(describeFailure(proxy.failure).message, /packs to more than 4 MiB.*model\.pt 12 MiB/)
+  t.false(proxy.hasSent)
+  t.is(await submit(Buffer.alloc(12 << 20)), 200, 'the limit applies to the packed size')
+})
 
 test("the removal of a deputy's workload downloads its results first", async (t) => {
   const { dir, map, results, send } = await deputy(t)

@@ -215,7 +215,9 @@ export class HostProxy {
     if (!rules.inPlace) for (const job of jobs) job.inPlace ??= false
     // `upload.add` rewrites the paths.
     const roots = partsOf(body).map(({ job, folder }) => ({ job, root: uploadRoot(folder.dir, job) }))
-    const upload = new Upload(link.root, { digests: results.digestsOf(roots[0]?.root ?? ''), signal })
+    const fetchMaxBytes = async (): Promise<number> =>
+      (await link.call<{ settings: { maxArchiveBytes: number } }>('GET', '/v1/provider')).settings.maxArchiveBytes
+    const upload = new Upload(link.root, { digests: results.digestsOf(roots[0]?.root ?? ''), signal, fetchMaxBytes })
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
     let allow: string[] = []

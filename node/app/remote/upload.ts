@@ -10,7 +10,7 @@ import { type Included, includedOf } from '../../files/archive/include/included.
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
-import { selectEntries } from '../../files/archive/select.ts'
+import { type SelectedEntry, selectEntries } from '../../files/archive/select.ts'
 import { leftOutOfSet, scanTree } from '../../files/data/scan.ts'
 import { readRequirementsFile } from '../../lease/environment/packages/requirements-file.ts'
 import { sendLine, takeSendLines } from '../../lease/environment/packages/supplied.ts'
@@ -30,6 +30,14 @@ import { LocalFiles, type ReadOptions, type SendFiles } from './local-files.ts'
 import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots } from './wire.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+
+/** The lowest value of `--max-archive`. A smaller project needs no round trip to ask for the host's. */
+const LOWEST_LIMIT_BYTES = 1 << 20
+
+interface UploadOptions extends ReadOptions {
+  /** Fetches the host's limit for a packed working directory. */
+  fetchMaxBytes?: () => Promise<number>
+}
 
 export class UnsupportedOnHostError extends UsageError {
   readonly what: string
@@ -52,17 +60,17 @@ export class Upload {
   /** The relative targets of absolute links into the project, which lies elsewhere on the host. */
   readonly #linkTargets = new Map<string, string>()
   readonly #root: string
-  readonly #signal: AbortSignal | undefined
+  readonly #options: UploadOptions
 
-  constructor(root: string, options: ReadOptions = {}) {
+  constructor(root: string, options: UploadOptions = {}) {
     this.#root = root
     this.#local = new LocalFiles(this.leftOut, options)
-    this.#signal = options.signal
+    this.#options = options
   }
 
   /**
    * Rewrites all paths in the body except `output`. Sends nothing yet.
-   * @throws UsageError, or a file system error
+   * @throws UsageError, ArchiveError, or a file system error
    */
   async add(body: Submission): Promise<void> {
     if (body.check?.program !== undefined)
@@ -112,8 +120,9 @@ export class Upload {
       without,
       repository,
       included,
-      signal: this.#signal
+      signal: this.#options.signal
     })
+    await this.#checkSize(dir, selection.entries)
     for (const note of selection.leftOut) this.leftOut.add(note)
     for (const warning of selection.warnings) this.warnings.add(warning)
     const paths = selection.entries.map(({ path }) => join(dir, path))
@@ -127,6 +136,18 @@ export class Upload {
       if (repository !== undefined && file !== undefined) repository[key] = join(await this.#snapshot([], [file]), file)
     }
     return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), workingDir)
+  }
+
+  /** The host would refuse the project only after the transfer, when it packs it. */
+  async #checkSize(dir: string, entries: SelectedEntry[]): Promise<void> {
+    const { fetchMaxBytes } = this.#options
+    const selectedBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    if (fetchMaxBytes === undefined || selectedBytes <= LOWEST_LIMIT_BYTES) return
+    const [maxBytes, { checkSelectedSize }] = await Promise.all([
+      fetchMaxBytes(),
+      import('../../files/archive/pack.ts')
+    ])
+    await checkSelectedSize(dir, entries, maxBytes)
   }
 
   async #addUnfilteredDir(dir: string): Promise<string> {

@@ -118,13 +118,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     dir === ''
       ? { entries: [], leftOut: [], warnings: [], outerLinks: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository, included: options.included })
-  if (await clearlyExceeds(dir, entries, maxBytes)) throw tooLargeError(dir, entries, maxBytes)
-  const checkUnpackedSize = (unpackedBytes: number, packedBytes: number): void => {
-    const { maxUnpackedBytes } = limitsFor(packedBytes)
-    if (unpackedBytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
-  }
-  const selectedBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-  checkUnpackedSize(selectedBytes, maxBytes)
+  await checkSelectedSize(dir, entries, maxBytes)
   using earlier = cache?.take(dir)
   const partial = join(into, `.partial-${randomUUID()}`)
   const gitParent = `${partial}-git`
@@ -153,7 +147,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     await write(source(), partial, signal, checkSize)
     const sizeBytes = archiveBytesOf(packer.groups)
     checkSize(sizeBytes)
-    checkUnpackedSize(written.bytes, sizeBytes)
+    checkUnpackedSize(dir, entries, written.bytes, sizeBytes)
     const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier }, options)
     const found = packer.groups.flatMap((group) => group.found ?? [])
     const secrets = [...found.flatMap((each) => each.secrets), ...secretsOfCommit(dir, repository)]
@@ -169,6 +163,21 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   } finally {
     for (const file of [partial, `${partial}-whole`, gitParent]) await rm(file, { recursive: true, force: true })
   }
+}
+
+/**
+ * Refuses a selection that is clearly too large, without reading all of it.
+ * @throws ArchiveError tooLarge
+ */
+export async function checkSelectedSize(dir: string, entries: SelectedEntry[], maxBytes: number): Promise<void> {
+  if (await clearlyExceeds(dir, entries, maxBytes)) throw tooLargeError(dir, entries, maxBytes)
+  const selectedBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  checkUnpackedSize(dir, entries, selectedBytes, maxBytes)
+}
+
+function checkUnpackedSize(dir: string, entries: SelectedEntry[], unpackedBytes: number, packedBytes: number): void {
+  const { maxUnpackedBytes } = limitsFor(packedBytes)
+  if (unpackedBytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
 }
 
 interface PackedGroups {
