@@ -193,18 +193,23 @@ test('a known digest is not taken for a file that was rewritten with the same si
   t.deepEqual(await send(digestsAt(NEXT_WEEK)), [hash('sha256', rewritten)])
 })
 
-test('the files of the job that has ended last stay untouched for a re-run, but not for ever', async (t) => {
+test('the files of the last four jobs stay untouched for a re-run, but not for ever', async (t) => {
   const { store, send, list } = await openStore(t)
   const sweep = async (now: number): Promise<void> => await store.sweep(async () => 'gone', { now, keepsSpare: true })
-  await send('one')
-  await store.submit(accept)
-  await sweep(Date.now())
-  const { ids, file } = await send('two')
-  await store.submit(accept)
-  const { ctimeMs } = lstatSync(file)
-  await sweep(Date.now())
-  t.deepEqual(list(), ids)
-  t.is(lstatSync(file).ctimeMs, ctimeMs)
+  let endedAt = Date.now()
+  const run = async (text: string): Promise<{ ids: string[]; ctimeMs: number }> => {
+    const { ids, file } = await send(text)
+    await store.submit(accept)
+    const { ctimeMs } = lstatSync(file)
+    await sweep(++endedAt)
+    return { ids, ctimeMs }
+  }
+  const first = await run('one')
+  await run('two')
+  const later = [await run('three'), await run('four')]
+  t.deepEqual(await run('one'), first)
+  later.push(await run('five'))
+  t.deepEqual(list().toSorted(), [first, ...later].flatMap(({ ids }) => ids).toSorted())
   await sweep(NEXT_WEEK)
   t.deepEqual([...list(), ...list('cache'), ...list('claims')], [])
 })

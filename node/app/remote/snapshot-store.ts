@@ -17,7 +17,7 @@ import {
   symlinkSync
 } from 'node:fs'
 import { mkdir, readdir, realpath, rename, rm } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -32,10 +32,11 @@ import type { Entry, FileEntry, Footprint, Snapshots } from './wire.ts'
 const UNUSED_TTL_MS = 3 * 86_400_000
 const TIME_PRECISION_MS = 0.002
 /**
- * The claim on the snapshots of the work that has ended last. Linking a file again would change its ctime, after which
- * the node hashes and packs it again.
+ * Spare claims keep the snapshots of the work that has ended last. Linking a file again would change its ctime, after
+ * which the node hashes and packs it again. There are several, so that other work may run before the re-run.
  */
-const SPARE_CLAIM = 'spare.json'
+const MAX_SPARE_CLAIMS = 4
+const SPARE_PREFIX = 'spare'
 
 interface Claim {
   snapshots: string[]
@@ -209,7 +210,6 @@ export class SnapshotStore {
     stateOf: (owner: string) => Promise<OwnerState>,
     { now = Date.now(), roomFor, keepsSpare = false }: SweepOptions = {}
   ): Promise<void> {
-    const spareFile = join(this.root, 'claims', SPARE_CLAIM)
     let lastEnded: Claim | undefined
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
@@ -222,9 +222,14 @@ export class SnapshotStore {
         if (state === 'gone' || claim.claimedAt < cutoffAt) await rm(claim.file, { force: true })
       }
     }
-    if (!keepsSpare) await rm(spareFile, { force: true })
-    else if (lastEnded !== undefined)
-      await replaceFile(spareFile, JSON.stringify({ snapshots: lastEnded.snapshots, claimedAt: now } satisfies Claim))
+    if (keepsSpare && lastEnded !== undefined) {
+      const { snapshots } = lastEnded
+      const file = join(this.root, 'claims', `${SPARE_PREFIX}-${hash('sha256', snapshots.join())}.json`)
+      await replaceFile(file, JSON.stringify({ snapshots, claimedAt: now } satisfies Claim))
+    }
+    const spares = this.#readClaims().filter(({ file }) => basename(file).startsWith(SPARE_PREFIX))
+    spares.sort((a, b) => b.claimedAt - a.claimedAt)
+    for (const { file } of spares.slice(keepsSpare ? MAX_SPARE_CLAIMS : 0)) await rm(file, { force: true })
     for (const id of await readdir(join(this.root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
       if (this.claimsOf(id).length > 0) continue
