@@ -11,5 +11,5 @@ setFlagsFromString('--memory-reducer-gc-count=0')
 // collections dominated CPU time during model downloads.
 setFlagsFromString('--external-memory-accounted-in-global-limit')
 // V8 collects young buffers once they have four times this size. By default that comes too late: they reach the limit
-// for a full collection first.
+// for a full collection first. This costs an idle node 3 MiB.
 setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')
