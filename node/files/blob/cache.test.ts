@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { cacheOf } from '../data/_sets.ts'
@@ -144,6 +145,22 @@ test('for a new version of a data set only new files are fetched, even if the ol
   t.deepEqual(source.asked, [5])
   for (const [index, bytes] of after.chunks.entries()) t.deepEqual([...(await into.read(index))!], [...bytes])
   await cache.close()
+})
+
+test.serial('a new blob loads none that shares no file with it, and after a restart each only once', async (t) => {
+  const load = mock.method(CachedBlob, 'load')
+  t.teardown(() => load.mock.restore())
+  const addFive = async ({ cache }: { cache: BlobCache }, first: number): Promise<number> => {
+    for (let seed = first; seed < first + 5; seed++) {
+      await fill(cache, memoryBlob({ a: lengths(1) }, seed), 'step')
+      await cache.release('step')
+    }
+    await cache.close()
+    return load.mock.callCount()
+  }
+  const before = await opened(t)
+  t.is(await addFive(before, 0), 0)
+  t.is(await addFive(await opened(t, undefined, before.dir), 5), 5)
 })
 
 test('blobs that are used in quick succession are deleted in that order', async (t) => {

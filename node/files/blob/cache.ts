@@ -22,7 +22,7 @@ import { CachedRanges, type ChunkRange, diskBytesOfRange, type StoredRange } fro
 import { asDiskError } from './file-io.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, decodeBlobManifest } from './manifest.ts'
-import { findOverlappingBlobs, fingerprintsOf, mayShareFiles, saveFingerprints } from './overlap.ts'
+import { findOverlappingBlobs, fingerprintsOf, ifFew, mayShareFiles, saveFingerprints } from './overlap.ts'
 import { Queue } from '../../core/queues.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -58,6 +58,8 @@ interface Entry {
   blob: Promise<CachedBlob> | undefined
   /** Set instead of `blob` if only byte ranges are cached. It tracks its own size. */
   ranges?: CachedRanges | undefined
+  /** Of a blob with few files, once its manifest has been read. */
+  fingerprints?: ReadonlySet<number> | undefined
 }
 
 /** Call `open` first. A partially downloaded blob counts with its full size, which reserves space for the rest. */
@@ -157,7 +159,8 @@ export class BlobCache {
       const needsCopies = await this.#linkFromOthers(blob, fingerprints, requester)
       await this.#evict(diskBytes, blob.missingBytes)
       if (needsCopies) await this.#linkFromOthers(blob, fingerprints, requester, true)
-      const entry = { diskBytes, usedAt: 0, holders: new Set<string>(), keptUntilAt: 0, blob: Promise.resolve(blob) }
+      const entry: Entry = { diskBytes, usedAt: 0, holders: new Set(), keptUntilAt: 0, blob: Promise.resolve(blob) }
+      entry.fingerprints = ifFew(fingerprints)
       this.#entries.set(key, entry)
       return entry
     } catch (error) {
@@ -281,11 +284,13 @@ export class BlobCache {
   ): Promise<boolean> {
     let needsCopies = false
     for (const [key, entry] of this.#entries) {
+      if (entry.fingerprints?.isDisjointFrom(fingerprints) === true) continue
       const digest = digestOf(key)
       if (key !== keyOf(digest, undefined) && key !== keyOf(digest, requester)) continue
       const folder = this.#folder(key, entry.diskBytes)
       if (!(await mayShareFiles(folder, fingerprints)) || !(await CachedBlob.isTrusted(folder))) continue
       const other = await this.#load(key, entry).catch(() => undefined)
+      entry.fingerprints = other && ifFew(fingerprintsOf(other.sealed))
       if (await (other && blob.linkFrom(other, mayCopy))) needsCopies = true
       if (entry.holders.size === 0) await this.#unload(entry)
     }

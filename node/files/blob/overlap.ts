@@ -11,7 +11,7 @@ import { decodeBlobManifest, type Manifest } from './manifest.ts'
 
 const FINGERPRINTS_FILE = 'fingerprints'
 const FINGERPRINT_BYTES = 6
-/** With fewer files, the manifest is decoded quickly enough. */
+/** The cache has the fingerprints of smaller blobs in memory. Each step of a pipeline adds such a blob. */
 const MIN_FILES = 100
 
 /** @param folders the folder of every cached blob, keyed by digest */
@@ -52,9 +52,13 @@ export function fingerprintsOf(manifest: Manifest): Set<number> {
   return fingerprints
 }
 
+export function ifFew(fingerprints: ReadonlySet<number>): ReadonlySet<number> | undefined {
+  return fingerprints.size < MIN_FILES ? fingerprints : undefined
+}
+
 /** Never rejects: a blob without them is compared file by file. */
 export async function saveFingerprints(folder: string, fingerprints: ReadonlySet<number>): Promise<void> {
-  if (fingerprints.size < MIN_FILES) return
+  if (ifFew(fingerprints) !== undefined) return
   const bytes = Buffer.alloc(fingerprints.size * FINGERPRINT_BYTES)
   let at = 0
   for (const fingerprint of fingerprints) at = bytes.writeUIntBE(fingerprint, at, FINGERPRINT_BYTES)
