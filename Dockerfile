@@ -3,9 +3,9 @@
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS system
-# Jobs need the compiler and Python's headers for torch.compile, Triton and vLLM, and sshfs for --shared.
+# Jobs need the compiler and Python's headers for torch.compile, Triton and vLLM.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates g++ git openssh-sftp-server python3-dev python3-venv sshfs tini \
+ && apt-get install -y --no-install-recommends ca-certificates g++ git python3-dev python3-venv tini \
  && rm -rf /var/lib/apt/lists/*
 
 FROM system AS package

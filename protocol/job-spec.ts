@@ -79,6 +79,8 @@ export interface JobSpec {
   trustsMembers?: boolean
   /** Set if the job should run at its user's paths. Providers that cannot mount them are ranked last. */
   inPlace?: true
+  /** Set if the members should see one directory. Providers that cannot mount it are ranked last. */
+  oneDirectory?: true
 }
 
 /** A job that must succeed before another is offered. */

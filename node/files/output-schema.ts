@@ -18,7 +18,7 @@ export const UnsharedField = z
     warning: z.string().describe('one line with the flag to add')
   })
   .optional()
-  .describe('set if providers used a directory as if they shared it')
+  .describe('set if providers that could not share a directory used it as if they did')
 
 /** With `--in-place`, the folders of a result and the areas of a backup that have the job's home and its `/tmp`. */
 export const OUTSIDE_FOLDERS: readonly string[] = ['swarm-home', 'swarm-tmp']

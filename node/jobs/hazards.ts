@@ -2,7 +2,7 @@
  * The one list of findings about a program that exited with 0: what is missing from its result, and what is wrong with
  * it. The node decides here which of them fail the job. Workloads and interfaces only read that.
  */
-import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/messages/end.ts'
+import { EndCause } from '../../protocol/messages/end.ts'
 import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
 import { SEPARATE_GROUPS } from '../core/text/end-cause.ts'
 import { shellWord } from '../core/text/shell-word.ts'
@@ -25,8 +25,10 @@ export const ACCEPTED_BY = {
   wrong: { flag: '--no-strict', field: 'strict: false' }
 } satisfies Record<HazardKind, object>
 
+const MAX_PATH_CHARS = 200
+
 /** Providers choose the names. */
-const printable = (path: string): string => path.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
+const printable = (path: string): string => path.slice(0, MAX_PATH_CHARS).replaceAll(/\p{C}/gu, '?')
 
 /** Marks the findings that fail their job. One without a kind is only a warning. */
 export function judge(findings: readonly Hazard[], { acceptsLoss, strict }: Acceptance = {}): Hazard[] {
@@ -53,13 +55,7 @@ export function acceptedWarnings(work: Pick<JobView, 'hazards'>): string[] {
 
 /** The findings that a job's view has. */
 export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['hazards'] {
-  // Earlier attempts count, since a restart restores their files.
-  const paths = new Set(Object.values(job.ends).flatMap(({ end }) => end.observed?.databases ?? []))
-  const hazards = [...paths].slice(0, MAX_DATABASES).map((reported): Hazard => {
-    const path = printable(reported)
-    const warning = `several providers wrote to the SQLite file ${path}, so it may have lost rows: locks do not cross providers. Give each its own file`
-    return { code: 'shared-sqlite', kind: 'wrong', path, warning }
-  })
+  const hazards: Hazard[] = []
   for (const path of record?.appendedTo?.map(printable) ?? []) {
     const warning = path.endsWith('/')
       ? `rows may repeat in ${path}, where Ray Data has appended to the files of an earlier attempt. Pass mode="overwrite" to its write call`
@@ -85,8 +81,8 @@ export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['haz
   const { unshared } = record ?? {}
   // The advice on a failure explains a missing file itself.
   const isExplained = unshared?.missingFile !== undefined && job.outcome?.cause === EndCause.failed
-  // This fails nothing, since ranks that each write a shard, and read no other, get the local result.
-  if (unshared !== undefined && !isExplained) hazards.push({ code: 'unshared', warning: unsharedText(unshared) })
+  if (unshared !== undefined && !isExplained)
+    hazards.push({ code: 'unshared', kind: 'wrong', warning: unsharedText(unshared) })
   return hazards.length === 0 ? undefined : judge(hazards, record)
 }
 

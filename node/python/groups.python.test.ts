@@ -87,7 +87,7 @@ async function run(t: ExecutionContext, program: string, member: Member = {}) {
       (error: Error) => ({ ...succeeded, cause: EndCause.failed, exitCode: 1, lastLines: [error.message] })
     )
   })
-  const isSeparate = hasSeparateGroups([{ observed: { ...watch.observed, databases: [] } }, {}])
+  const isSeparate = hasSeparateGroups([{ observed: watch.observed }, {}])
   return { exitCode, isSeparate, error: lastLines.join('') }
 }
 
@@ -138,7 +138,7 @@ test('from outside, a group counts unless its Slurm step has asked for fewer nod
 })
 
 test('members are connected through others, whichever end has seen it, and a silent one proves nothing', (t) => {
-  const member = (...reached: number[]) => ({ observed: { hasGroup: true, isConfined: false, reached, databases: [] } })
+  const member = (...reached: number[]) => ({ observed: { hasGroup: true, isConfined: false, reached } })
   t.false(hasSeparateGroups([member(), member(2), member(0)]))
   t.true(hasSeparateGroups([member(1), member(0), member(3), member(2)]))
   t.false(hasSeparateGroups([member(), undefined]))

@@ -7451,9 +7451,6 @@ export namespace swarm {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** Observed databases. */
-        databases: string[];
-
         /** Observed hasGroup. */
         hasGroup: boolean;
 
@@ -7500,9 +7497,6 @@ export namespace swarm {
 
         /** Properties of an Observed. */
         interface $Properties {
-
-            /** Observed databases */
-            databases?: (string[]|null);
 
             /** Observed hasGroup */
             hasGroup?: (boolean|null);

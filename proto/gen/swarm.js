@@ -14699,7 +14699,6 @@ return BrokenPromise;
 swarm.Observed = (function() {
 
 const Observed = function (properties) {
-this.databases = [];
 this.reached = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -14707,7 +14706,6 @@ if (properties[keys[i]] != null && keys[i] !== "__proto__")
 this[keys[i]] = properties[keys[i]];
 };
 
-Observed.prototype.databases = $util.emptyArray;
 Observed.prototype.hasGroup = false;
 Observed.prototype.isConfined = false;
 Observed.prototype.reached = $util.emptyArray;
@@ -14719,9 +14717,6 @@ if (_depth === $undefined)
 _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
-if (message.databases != null && message.databases.length)
-for (let i = 0; i < message.databases.length; ++i)
-writer.uint32(18).string(message.databases[i]);
 if (message.hasGroup != null && $Object.hasOwnProperty.call(message, "hasGroup") && message.hasGroup !== false)
 writer.uint32(24).bool(message.hasGroup);
 if (message.isConfined != null && $Object.hasOwnProperty.call(message, "isConfined") && message.isConfined !== false)
@@ -14761,14 +14756,6 @@ break;
 }
 let wireType = tag & 7;
 switch (tag >>>= 3) {
-case 2: {
-if (wireType !== 2)
-break;
-if (!(message.databases && message.databases.length))
-message.databases = [];
-message.databases.push(reader.stringVerify());
-continue;
-}
 case 3: {
 if (wireType !== 0)
 break;
@@ -14826,18 +14813,11 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults) {
-object.databases = [];
+if (options.arrays || options.defaults)
 object.reached = [];
-}
 if (options.defaults) {
 object.hasGroup = false;
 object.isConfined = false;
-}
-if (message.databases && message.databases.length) {
-object.databases = $Array(message.databases.length);
-for (let j = 0; j < message.databases.length; ++j)
-object.databases[j] = message.databases[j];
 }
 if (message.hasGroup != null && $Object.hasOwnProperty.call(message, "hasGroup"))
 object.hasGroup = message.hasGroup;

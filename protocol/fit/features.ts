@@ -1,5 +1,5 @@
 /** The names in `needs.features`: what only some providers have, and options of the job that every provider reads. */
-import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { type Commit, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 
 /** Providers list these in `Versions.features` if they have them. A job runs only where those that it needs are listed. */
@@ -12,7 +12,7 @@ const ListedFeature = {
   packing: 'packing',
   pixi: 'pixi',
   setup: 'setup',
-  /** The other members mount directories of the lead. */
+  /** The members share directories through FUSE. */
   shared: 'shared',
   sourceBuilds: 'builds',
   /** TCP connections go over libp2p streams where WireGuard does not work. */
@@ -89,6 +89,14 @@ export function isStrict({ features }: { features?: readonly string[] | undefine
 
 export function mountsPaths({ features }: Pick<Versions, 'features'>): boolean {
   return features?.includes(Feature.inPlace) === true
+}
+
+export function canShare({ features }: Pick<Versions, 'features'>): boolean {
+  return features?.includes(Feature.shared) === true
+}
+
+export function canAllShare({ members }: Pick<Commit, 'members'>): boolean {
+  return members.every(({ grant }) => canShare(grant.body.versions))
 }
 
 export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {

@@ -146,7 +146,7 @@ function full(body: Message): Message {
         ...body,
         reasonCode: 'of-newer-version',
         diagnosis,
-        observed: { hasGroup: true, isConfined: true, reached: [1], databases: ['out/a.db'] }
+        observed: { hasGroup: true, isConfined: true, reached: [1] }
       }
     case 'release':
       return { ...body, lostEpoch: 7 }

@@ -184,13 +184,7 @@ export interface Observed {
   isConfined: boolean
   /** The ranks of the members to which it had a connection. */
   reached: number[]
-  /** The SQLite files in this member's shared directories that several members wrote. */
-  databases: string[]
 }
-
-/** These keep a LeaseEnd within its size limit. */
-export const MAX_DATABASES = 4
-export const MAX_DATABASE_CHARS = 200
 
 /** The requester's countersignature on a receipt. It is a separate message, so that its envelope serves as proof. */
 export interface ReceiptSignature {

@@ -48,6 +48,8 @@ export interface PlanRow {
   isNetworkMember?: true
   /** Set if the job runs in place, and this provider cannot mount its paths. */
   lacksPaths?: true
+  /** Set if the members should see one directory, and this provider cannot mount it. */
+  lacksSharing?: true
   /** The image that the provider had attested at planning time. */
   attestedImage?: string
   units: UnitId[]
@@ -156,6 +158,8 @@ export interface Gang {
   terms: Terms
   /** How long to wait for a silent lead. Set only for jobs that tolerate a long loss of contact (`outlastsSilence`). */
   maxSilenceMs?: number
+  /** Set if the members should see one directory, but one of them cannot mount it. */
+  hasSeparateCopies?: true
   /** This peer's wall-clock time when it sent the Commit, and when the attempt started. */
   committedAt: number
   startedAt: number | undefined

@@ -182,16 +182,15 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/runtime': [...RAY_TESTS, differential('run'), GUARANTEE_TESTS],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
   'node/lease/scaling': local('autoscaling'),
-  'node/lease/shared': [...local('shared', 'hazards'), ...rootless('shared-dirs')],
+  'node/lease/shared': [...local('shared', 'unshared'), ...rootless('shared-dirs')],
   'node/lease/volumes': local('volumes'),
   'node/lease/work': [
-    ...local('hazards'),
-    ...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'),
+    ...local('shared', 'setup', 'conda', 'environment', 'images', 'storage', 'forget'),
     ...PROVIDER_LOSS_TESTS,
     GUARANTEE_TESTS
   ],
 
-  'node/machine': [...local('hazards'), 'node/app/doctor'],
+  'node/machine': [...local('shared'), 'node/app/doctor'],
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],
@@ -228,11 +227,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_scaling': local('autoscaling'),
   'node/python/_swarm_setup': local('setup'),
-  'node/python/_swarm_shared': [
-    ...local('shared', 'hazards'),
-    ...rootless('shared-dirs'),
-    differential('shared-training')
-  ],
+  'node/python/_swarm_shared': [...local('shared'), ...rootless('shared-dirs'), differential('shared-training')],
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],

@@ -27,6 +27,7 @@ const GATE: readonly string[] = [
   ...systemFiles('testnet/guarantees', 'snapshot', 'transfers'),
   ...systemFiles('testnet/nemesis', 'restarts'),
   ...systemFiles('testnet/local', 'churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
+  ...systemFiles('node/python/_swarm_shared', 'shared'),
   ...systemFiles('node/app/cli', 'apply/in-place', 'backup/backup', 'job/again', 'job/apply', 'job/copy', 'run'),
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
   // Money.
@@ -81,7 +82,6 @@ export const PARTS = {
     ...systemFiles('testnet/local', 'closed-network', 'direct', 'down', 'elastic', 'faults', 'homes', 'homes-jobs'),
     ...systemFiles(
       'testnet/local',
-      'hazards',
       'homes-lab',
       'mdns',
       'payment',

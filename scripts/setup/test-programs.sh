@@ -34,7 +34,6 @@ declare -A PACKAGES=(
   [python3-dev]=/usr/bin/python3-config
   [rsync]=rsync
   [skopeo]=skopeo
-  [sshfs]=sshfs
   [strace]=strace
   [swtpm]=swtpm
   [systemd]=systemd-analyze

@@ -1,4 +1,4 @@
-/** With `--shared`, two ranks give the same answers on two providers as on one. */
+/** Two ranks give the same answers on two providers as on one. */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
@@ -18,11 +18,10 @@ it(`${NEEDS} each rank loads a sharded checkpoint and the Trainer's best model`,
     const output = stage.output()
     const files = ['--requirements', REQUIREMENTS, '--working-dir', stage.folder(PROGRAM), '--output', output]
     const command = ['torchrun', `--nproc-per-node=${2 / nodes}`, 'main.py']
-    const args = ['run', `--nodes=${nodes}`, '--per-node', '--shared=out', ...files, '--', ...command]
+    const args = ['run', `--nodes=${nodes}`, '--per-node', ...files, '--', ...command]
     const { code, stdout, stderr } = await stage.start(stage.requester, args).ended
     t.is(code, 0, stdout + stderr)
     t.deepEqual(stdout.match(/answer \{.*\}/g), [ANSWER, ANSWER])
-    t.is(globSync(join(output, '*/out')).length, 1)
     t.is(globSync(join(output, '*/out/sharded/*.distcp')).length, 2)
   }
 })

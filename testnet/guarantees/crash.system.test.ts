@@ -30,7 +30,7 @@ const PROGRAM = [
 /** Works through a queue. A run that began with its first input waits after the second, for the crash. */
 const RESUMING = [
   // The other rank records progress at its stop, which the lost rank's backup does not match.
-  '[ "${NODE_RANK:-0}" = "$WRITER" ] || { trap "echo > late; exit" TERM; [ -e latest ] || { sleep 600 & wait; }; exit; }',
+  '[ "${NODE_RANK:-0}" = "$WRITER" ] || { trap "echo > late; exit" TERM; [ -L /sent/latest ] || { sleep 600 & wait; }; exit; }',
   '[ ! -e late ] || exit 3',
   '[ -e latest ] || { first=1; mkdir empty; }',
   'for input in queue/*; do',

@@ -55,7 +55,7 @@ it(`${NEEDS} a job that loses one of two members goes on with them`, async (t) =
   const output = stage.output()
   const home = stage.output()
   mkdirSync(home, { recursive: true })
-  const flags = [...FLAGS, '--nodes', '2', '--per-node', '--min-nodes', '1', '--output', output]
+  const flags = [...FLAGS, '--nodes', '2', '--per-node', '--shared', 'none', '--min-nodes', '1', '--output', output]
   const args = ['run', ...flags, '--', 'python', 'main.py', '600']
   const running = stage.start(requester, args, stage.folder(PROGRAM), { HOME: home })
   const job = await running.job()

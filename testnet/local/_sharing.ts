@@ -1,13 +1,12 @@
-/** Programs for the tests of `--shared out`, with `--per-node` on two providers. */
+/** Programs for the tests of shared directories, with `--per-node` on two providers. */
 import { sharingProblem } from '../../node/machine/privileged/mounts/fuse.ts'
 
 export const CAN_SHARE = (await sharingProblem()) === undefined
 
-/** Defines `rank`, `is_lead`, `read`, `write` and `barrier`. The barrier uses no file. */
+/** Defines `rank`, `read`, `write` and `barrier`. The barrier uses no file. */
 export const RANKS = `
 import glob, os, signal, socket, time
 rank, address = int(os.environ['NODE_RANK']), (os.environ['MASTER_ADDR'].encode(), int(os.environ['MASTER_PORT']))
-is_lead = 'swarm-shared' not in open('/proc/self/mountinfo').read()
 def read(path):
     with open(path) as file: return file.read()
 def write(path, text):
@@ -28,6 +27,7 @@ for _ in range(1200 * rank):
 
 /** Each rank prints `consistent`, and leaves `out/RANK.txt` with `done` in it. */
 export const CONSISTENCY = `${RANKS}
+os.makedirs('out', exist_ok=True)
 mine, theirs = f'out/{rank}.txt', f'out/{1 - rank}.txt'
 assert not os.path.exists(theirs)
 for text in ('a', 'b', 'long' * 500_000, '', 'done'):

@@ -15,7 +15,8 @@ class Counter:
 @ray.remote(resources={"swarm_worker": 1}, max_retries=0)
 def work(text):
     assert os.path.exists("prepared")
-    pathlib.Path("note.txt").write_text(text)
+    pathlib.Path(os.environ["SWARM_OUTPUT"], "note.txt").write_text(text)
+    with open("shared.txt", "a") as shared: shared.write(f"{text};")
 
 @ray.remote(resources={"swarm_worker": 1}, max_retries=0)
 def create(): return Counter.remote()
@@ -30,6 +31,7 @@ print("counter", ray.get(counter.get.remote()), "workers", len(workers()))
 del counter
 while workers(): time.sleep(0.2)
 ray.get(work.remote("second"))
+print(pathlib.Path("shared.txt").read_text())
 `
 
 const REPLACED = `
@@ -54,6 +56,7 @@ test(`${NEEDS} a Ray job grows, returns a worker with its files, takes it again,
   await growing.waitFor('stderr', /its files are now in the lead's result/)
   const grown = await growing.ended
   t.is(grown.code, 0, grown.stdout + grown.stderr)
+  t.regex(grown.stdout, /^first;second;$/m)
   const output = args[args.indexOf('--output') + 1] ?? ''
   const notes = globSync('**/note.txt', { cwd: output }).map((path) => readFileSync(join(output, path), 'utf8'))
   t.deepEqual(notes.toSorted(), ['first', 'second'])

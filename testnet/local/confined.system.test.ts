@@ -164,8 +164,8 @@ it(`${TITLE} a Dockerfile is refused with the commands that build it`, async (t)
 })
 
 const withFuse = CAN_SHARE ? it : test.serial.skip
-withFuse(`${TITLE.replace('needs', 'needs sshfs, FUSE,')} members share a directory`, async (t) => {
-  const flags = ['--nodes', '2', '--per-node', '--shared', 'out']
+withFuse(`${TITLE.replace('needs', 'needs FUSE,')} members share a directory`, async (t) => {
+  const flags = ['--nodes', '2', '--per-node']
   const { stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(CONSISTENCY, flags))
   t.is(stdout.match(/consistent$/gm)?.length, 2, stderr)
 })

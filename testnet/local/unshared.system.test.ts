@@ -1,6 +1,14 @@
-/** The user is told if a program relies on files that its providers do not share. */
-import { stage } from './_shared-stage.ts'
-import { NEEDS, test as it } from './_stage.ts'
+/** A job fails if its program relies on files that its providers cannot share. */
+import test from 'ava'
+import { NEEDS, Stage, test as it } from './_stage.ts'
+
+let stage: Stage
+
+test.before(async () => {
+  const env = (index: number) => ({ SWARM_SHARED_DIRS: index === 0 ? 'off' : 'trusted' })
+  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, env })
+})
+test.after.always(async () => await (stage as Stage | undefined)?.down())
 
 const PRELUDE = `import os, socket, time
 rank = int(os.environ["SWARM_NODE_RANK"])
@@ -20,17 +28,19 @@ async function run(program: string, ...flags: string[]) {
 
 it(`${NEEDS} each report of a job names the directory with parts of several providers`, async (t) => {
   const { code, stderr, json } = await run(PARTS)
-  t.is(code, 0, stderr)
+  t.is(code, 125, stderr)
+  t.regex(stderr, /cannot share a directory, so no provider sees the files that another writes/)
   for (const { unshared } of [json.view, json.result]) t.deepEqual(unshared.directories, ['parts'])
-  t.is(stderr.match(/`--shared parts`/g)?.length, 1, stderr)
+  t.is(stderr.match(/into parts\/.*`--shared none`/g)?.length, 1, stderr)
   for (const command of ['wait', 'show', 'result']) {
     const said = await stage.swarm(stage.requester, 'job', command, json.job)
-    t.regex(said.stdout + said.stderr, /--shared\s+parts/, command)
+    t.regex(said.stdout + said.stderr, /--shared\s+none/, command)
   }
 })
 
-it(`${NEEDS} independent ranks get no advice to share files`, async (t) => {
-  t.like(await run(PARTS, '--env', 'WORLD_SIZE=1'), { code: 0, json: { result: { unshared: undefined } } })
+it(`${NEEDS} separate copies that the user has asked for are no fault`, async (t) => {
+  for (const flag of ['--shared=none', '--env=WORLD_SIZE=1'])
+    t.like(await run(PARTS, flag), { code: 0, json: { result: { unshared: undefined } } })
 })
 
 it(`${NEEDS} a file that another provider wrote explains a FileNotFoundError`, async (t) => {
@@ -47,5 +57,5 @@ else:
 `)
   t.is(code, 1, stderr)
   t.like(json.result.unshared, { directories: ['best'], missingFile: 'best/model.pt' })
-  t.is(stderr.match(/best\/model\.pt was written on another provider.*`--shared best`/g)?.length, 1, stderr)
+  t.is(stderr.match(/best\/model\.pt was written on another provider.*`--shared \.`/g)?.length, 1, stderr)
 })

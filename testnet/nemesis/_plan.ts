@@ -29,6 +29,7 @@ export interface Trial {
 
 const SINGLES = Object.keys(SINGLE) as ProgramName[]
 const RANKS: ProgramName[] = ['ranks-own-files', 'ranks-one-name', 'ranks-shared']
+const COPIES: ProgramName[] = ['ranks-copies', 'ranks-one-name']
 const STATEFUL = Object.keys(FILES) as ProgramName[]
 const PLAIN: ProgramName[] = ['open-csv', 'consumed-inputs', 'sqlite']
 
@@ -46,10 +47,10 @@ const ROUNDS: Array<[Setup, ProgramName[], ...Fault[]]> = [
   ['paid', SINGLES, ['hang', 'lead']],
   ['paid', RANKS, ['kill', 'lead']],
   ['userns', SINGLES, ['cut', 'lead']],
-  // An ordinary user may lack /dev/fuse, and the process sandbox has no `--shared`.
-  ['userns', RANKS.slice(0, 2), ['kill', 'lead']],
+  // An ordinary user may lack /dev/fuse, and the process sandbox cannot share a directory.
+  ['userns', COPIES, ['kill', 'lead']],
   ['process', SINGLES, ['kill', 'lead'], ['kill', 'lead']],
-  ['process', RANKS.slice(0, 2), ['cut', 'worker']],
+  ['process', COPIES, ['cut', 'worker']],
   ['full', ['ray-tasks'], ['kill', 'worker'], ['kill', 'lead']],
   ['full', ['ray-tasks'], ['cut', 'worker']],
   ['full', ['ray-tasks'], ['kill', 'worker']],

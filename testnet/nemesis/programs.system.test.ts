@@ -51,7 +51,7 @@ async function runAndKill(program: Program, dirs: string[], report: string, afte
 }
 
 const isLocal = ({ requirements, usesRay, isWrongLocally, flags }: Program): boolean =>
-  !requirements && !usesRay && !isWrongLocally && !flags.some((flag) => flag.startsWith('--shared'))
+  !requirements && !usesRay && !isWrongLocally && !flags.includes('--shared=parts')
 
 for (const [name, whole] of Object.entries<Program>(PROGRAMS).filter(([, program]) => isLocal(program)))
   test.serial(`${name} has each ID once after kill -9 and a local rerun`, async (t) => {

@@ -18,7 +18,7 @@ export interface JobFields {
   perNode?: boolean | undefined
   /** for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP) */
   sync?: 'compressed' | 'local' | undefined
-  /** subdirectory of the working directory that all providers of the job read and write together, as on NFS (default: each has its own files) */
+  /** the only directory that the providers of the job share; none gives each its own copy, and . refuses providers that cannot share (default: the project and the home) */
   shared?: string | Array<string> | undefined
   /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
   gpus?: string | number | undefined
@@ -735,7 +735,7 @@ export interface JobState {
   typedCommand?: Array<string> | undefined
   /** how its environment differs from the project's, such as `python 3.11 instead of 3.12` */
   packageChanges?: Array<string> | undefined
-  /** set if providers used a directory as if they shared it */
+  /** set if providers that could not share a directory used it as if they did */
   unshared?:
     | {
         /** relative to the working directory, which itself is `.` */
@@ -4164,7 +4164,7 @@ export interface Operations {
       outcome: Outcome
       /** how the installed packages differ from the project's */
       packageChanges?: Array<string> | undefined
-      /** set if providers used a directory as if they shared it */
+      /** set if providers that could not share a directory used it as if they did */
       unshared?:
         | {
             /** relative to the working directory, which itself is `.` */

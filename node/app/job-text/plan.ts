@@ -68,6 +68,14 @@ function pathLines(rows: readonly PlanRow[]): string[] {
   return [`${listed(names)} cannot mount your paths, so the job has another working directory and $HOME there`]
 }
 
+function sharingLines(rows: readonly PlanRow[]): string[] {
+  const names = rows
+    .filter(({ role, lacksSharing }) => role !== 'reserve' && lacksSharing)
+    .map(({ name }) => plain(name))
+  if (names.length === 0) return []
+  return [`${listed(names)} cannot share a directory, so no provider sees the files that another writes`]
+}
+
 function syncLine(mode: string, rows: readonly PlanRow[]): string {
   if (rows.filter(({ role }) => role === 'member').length === 1) return '--sync has no effect on one provider'
   const behavior =
@@ -174,6 +182,7 @@ export function planNotes(
       (line) => `${line}; see --isolation`
     ),
     ...pathLines(rows),
+    ...sharingLines(rows),
     ...splitNotes(planned, rows),
     ...linkLines(rows),
     ...volumeLines(rows),

@@ -20,9 +20,9 @@ const MISSING_FEATURES: Readonly<Record<string, string>> = {
   volumes:
     'keeps no volumes: its owner has disabled them, it runs without root, or its Linux is too old; remove --volume',
   [SHARED_FOR_TRUSTED]:
-    'allows --shared only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`',
+    'shares directories only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`',
   shared:
-    'cannot mount a --shared directory: it has the process sandbox, no sshfs or /dev/fuse, or has disabled it; its owner sees why with `swarm doctor`'
+    'cannot mount a --shared directory: it has the process sandbox, no /dev/fuse, or has disabled it; its owner sees why with `swarm doctor`'
 }
 
 const NO_FIELDS: MismatchFields = { field: '', asked: '', have: '' }

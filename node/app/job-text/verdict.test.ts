@@ -33,8 +33,7 @@ const FINDINGS: Record<string, Finding> = {
   'a provider without a result': { row: { missing: true, reason: 'offline' }, passes: ['acceptLoss'] },
   'a failed upload': { upload: { url: 's3://lab/run', problem: 'denied' }, passes: [] },
   'repeated rows': { record: { appendedTo: ['rows'] }, passes: ['notStrict'] },
-  'a shared SQLite file': { ends: { 1: { end: { observed: { databases: ['out/db'] } } } }, passes: ['notStrict'] },
-  'unshared files': { record: { unshared: { directories: ['out'] } }, passes: ['default', 'acceptLoss', 'notStrict'] }
+  'unshared files': { record: { unshared: { directories: ['out'] } }, passes: ['notStrict'] }
 }
 
 function clientOf(view: JobView, result: JobResult): ApiClient {

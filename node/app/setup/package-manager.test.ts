@@ -34,7 +34,7 @@ test('the wait has a deadline', async (t) => {
 })
 
 test('another failure is not repeated', async (t) => {
-  const { args, runs } = failingOnce(t, 'E: Unable to locate package sshfs')
+  const { args, runs } = failingOnce(t, 'E: Unable to locate package nftables')
   await t.throwsAsync(runPackageManager('sh', args), { message: /Unable to locate/ })
   t.is(runs(), '1\n')
 })

@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { findTool } from '../../machine/privileged/host/command.ts'
-import { sharingPrograms } from '../../machine/privileged/mounts/fuse.ts'
 import { findCompiler } from '../../machine/privileged/shared-network/build.ts'
 import { PackagesLockedError, runPackageManager } from './package-manager.ts'
 import { say, SetupError, step } from './progress.mjs'
@@ -32,9 +31,7 @@ const REQUIRED_PACKAGES: ReadonlyArray<{ name: string; isPresent: () => boolean;
   { name: 'nftables', isPresent: () => findTool('nft') !== undefined },
   { name: 'iproute2', isPresent: () => findTool('ip') !== undefined },
   { name: 'g++', isPresent: () => findTool('g++') !== undefined, onlyFor: COMPILING },
-  { name: 'python3-dev', isPresent: hasPythonHeaders, onlyFor: COMPILING },
-  { name: 'sshfs', isPresent: () => sharingPrograms().client !== undefined, onlyFor: '--shared' },
-  { name: 'openssh-sftp-server', isPresent: () => sharingPrograms().server !== undefined, onlyFor: '--shared' }
+  { name: 'python3-dev', isPresent: hasPythonHeaders, onlyFor: COMPILING }
 ]
 
 /** What even the process sandbox needs in a clone, which has to compile its network library. */
@@ -73,9 +70,7 @@ const INSTALLERS: Record<DistroFamily, { command: string; rename: Record<string,
       iproute2: 'iproute',
       'wireguard-go': '',
       'g++': 'gcc-c++',
-      'python3-dev': 'python3-devel',
-      sshfs: 'fuse-sshfs',
-      'openssh-sftp-server': 'openssh-server'
+      'python3-dev': 'python3-devel'
     }
   },
   arch: {
@@ -84,8 +79,7 @@ const INSTALLERS: Record<DistroFamily, { command: string; rename: Record<string,
       'python3-venv': 'python',
       'wireguard-go': '',
       'g++': 'gcc',
-      'python3-dev': 'python',
-      'openssh-sftp-server': 'openssh'
+      'python3-dev': 'python'
     }
   }
 }

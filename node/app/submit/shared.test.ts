@@ -11,12 +11,18 @@ test('each shared directory is mounted once, however it is written', (t) => {
   t.deepEqual(sharedDirs(shared), ['out', 'output/b'])
 })
 
+test('none shares nothing, and a dot everything', (t) => {
+  t.deepEqual([['none'], ['./none'], ['out', './']].map(sharedDirs), [[], ['none'], ['.']])
+  t.notThrows(() => read({ shared: ['none'], sync: 'local', minNodes: 1 }))
+  t.notThrows(() => read({ shared: ['.'], volume: ['kept:out/kept'] }))
+})
+
 test('what cannot be shared is refused by name', (t) => {
   for (const dir of ['/tmp', '..', 'a/../../b', '~/out', '$SWARM_OUTPUT', '']) {
     t.throws(() => read({ shared: [dir] }), { message: /--shared/ })
     t.truthy(sharedProblem({ needs: { minNodes: 0 }, shared: dir }), 'the node checks it too')
   }
-  for (const dir of ['.', './']) t.throws(() => read({ shared: [dir] }), { message: /whole working directory/ })
+  t.throws(() => read({ shared: ['none', 'out'] }), { message: /none excludes other values/ })
   t.throws(() => read({ shared: Array.from({ length: 17 }, (_, at) => `d${at}`) }), { message: /at most 16/ })
   t.throws(() => read({ volume: ['kept:out/kept'] }), { message: /overlap/ })
   t.throws(() => read({ sync: 'local', minNodes: 1 }), { message: /ends with the lead/ })

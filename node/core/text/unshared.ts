@@ -1,5 +1,4 @@
-/** The warning about files that a job's members did not share. */
-import { shellWord } from './shell-word.ts'
+/** The finding of files that a job's members could not share. */
 
 /** Ray's default storage, which is returned under this name although it lies outside the project. */
 export const RAY_RESULTS = 'ray_results'
@@ -17,9 +16,8 @@ export function unsharedText({ directories, missingFile }: UnsharedFiles): strin
     missingFile === undefined
       ? `providers wrote different files into ${names}, and each saw only its own`
       : `${missingFile} was written on another provider, and each sees only its own files`
-  const flags = directories.map((each) => `--shared ${each === '.' ? 'DIR' : shellWord(each)}`).join(' ')
-  const move = directories.includes('.') ? 'write into a subdirectory DIR, and ' : ''
-  const storage = directories.includes(RAY_RESULTS) ? `pass storage_path=os.path.abspath("${RAY_RESULTS}"), and ` : ''
+  const advice =
+    'add `--shared .` to use only providers that can share files, or `--shared none` if the program needs no sharing'
   // Providers choose the names.
-  return `${cause}: ${move}${storage}add \`${flags}\``.replaceAll(/\p{C}/gu, '?')
+  return `${cause}: ${advice}`.replaceAll(/\p{C}/gu, '?')
 }

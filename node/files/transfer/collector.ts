@@ -51,6 +51,8 @@ export interface CollectorOptions extends OutputFetcherOptions {
   }
   /** Returns the providers of an attempt, if they are still known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
+  /** Whether the members should have seen one directory, and did not. */
+  hasSeparateCopies?: (job: JobId) => boolean
   /** The last lines of a program that has failed. */
   errorLinesOf?: (job: JobId) => readonly string[]
   /** Whether the lead of an attempt has changed since its start. */
@@ -192,8 +194,9 @@ export class Collector {
     )
     const unpacked = fetched.map(({ row }) => row)
     const unshared =
-      record.comparison &&
-      (await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error)))
+      this.#options.hasSeparateCopies?.(job) === true
+        ? await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error))
+        : undefined
     const current = files.get(job) ?? record
     const backups = backupsToKeep(current.unpacked, unpacked, this.#options.hasSucceeded?.(job) === true)
     const rows = [...backups, ...unpacked.filter((row) => !backups.some((backup) => isSameOutput(row, backup)))]

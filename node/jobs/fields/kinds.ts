@@ -403,7 +403,7 @@ export const innerPaths: Kind<StringOrList, StringOrList> = {
 }
 
 export const innerDirs: Kind<StringOrList, StringOrList> = {
-  accepted: 'relative paths of directories inside the working directory, like out or runs/checkpoints',
+  accepted: 'relative paths of directories inside the working directory, like out or runs/checkpoints; or none',
   placeholder: 'DIR',
   repeat: 'adds',
   written: { type: 'list', of: { type: 'text', pattern: INNER_DIR }, least: 0 },

@@ -315,7 +315,7 @@ export const JOB_FIELDS = {
   ),
   shared: field(
     kinds.innerDirs,
-    'subdirectory of the working directory that all providers of the job read and write together, as on NFS (default: each has its own files)',
+    'the only directory that the providers of the job share; none gives each its own copy, and . refuses providers that cannot share (default: the project and the home)',
     { topic: 'multiNode', to: 'job.shared', not: ['study'], page: '../guides/shared-files.md' }
   ),
   ...MACHINE_FIELDS,

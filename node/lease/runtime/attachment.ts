@@ -54,8 +54,9 @@ export function imageAttachmentSpec(
  * The helper that saves the job's output in case a provider is lost. It is in `node/python/_swarm_saving`, runs as the
  * job's user, and reads commands from stdin.
  */
-export function saverSpec(python: string, logFile: string, root = ''): ExecSpec {
+export function saverSpec(python: string, logFile: string, root = '', hasShared = false): ExecSpec {
   return {
+    ...(hasShared && { task: 'beneath' }),
     // Without site-packages, Python starts in half the time.
     argv: [python, '-I', '-S', `${root}${SandboxPaths.swarm}/_swarm_saving/main.py`],
     env: {

@@ -151,8 +151,8 @@ export class RayLease {
   }
 
   /** Starts the program that saves what the job writes. Its standard output is a pipe. */
-  async startSaver(): Promise<SandboxProcess> {
-    return await this.#exec(() => saverSpec(this.#root + RUNTIME_PYTHON, this.#logFile, this.#root))
+  async startSaver(hasShared: boolean): Promise<SandboxProcess> {
+    return await this.#exec(() => saverSpec(this.#root + RUNTIME_PYTHON, this.#logFile, this.#root, hasShared))
   }
 
   /**

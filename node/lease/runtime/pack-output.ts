@@ -61,6 +61,8 @@ export interface ResultFolders {
   projectPath?: string | undefined
   /** Whether the files in the job's home directory and in `/tmp` are results too, as with `--in-place`. */
   returnsOutside?: boolean | undefined
+  /** What the member shares with the others, as in `sharedDirs`. Only its own part of that is read. */
+  shared?: readonly string[] | undefined
   /** Whether the node has restarted since the job ran, which makes the result incomplete. */
   wasInterrupted?: boolean | undefined
 }
@@ -116,6 +118,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     maxEntries: MAX_ENTRIES
   }
   return {
+    ...(options.shared && { task: 'beneath' }),
     argv: [python, '-I', '-S', '-c', programSource('pack.py'), JSON.stringify(packerConfig)],
     env: { LANG: 'C.UTF-8', PATH: '/usr/bin:/bin' },
     cwd: '/',

@@ -21,6 +21,7 @@ sys.path.insert(0, given["package"])
 from _swarm_files import changes, image, outside, prepared, ray_copies, ray_results, result_notes, strays, volumes  # noqa: E402
 from _swarm_files.aliases import Aliases, is_within  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
+from _swarm_files.placeholders import is_placeholder  # noqa: E402
 from _swarm_files.restored import Restored  # noqa: E402
 from _swarm_files.result_notes import LEFT_BEHIND, LOST, RESTORED, Notes, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
@@ -136,7 +137,10 @@ def pack_target(out, path, name, target):
 def pack(out, path, name, top, info=None):
     """Sends what is at `path` as `name`. `top` is the folder in which links may stay links."""
     info = info or os.lstat(path)
-    if stat.S_ISLNK(info.st_mode):
+    if is_placeholder(info) and not stat.S_ISDIR(info.st_mode):
+        if top in sent_targets:
+            notes.leave_out(name, f"a link to {shown(path)}, which another provider returns")
+    elif stat.S_ISLNK(info.st_mode):
         pack_link(out, path, name, top)
     elif stat.S_ISREG(info.st_mode):
         allow(path, info, 0o400)
@@ -346,6 +350,8 @@ def pack_ray_results(out: ResultTar) -> None:
     folder = None if given.get("leavesRayResults") else find_ray_results()
     # A link in another result may have sent it already.
     if folder is None or folder in sent_folders or not os.path.isdir(folder) or not os.listdir(folder):
+        return
+    if is_placeholder(os.lstat(folder)) and not any(changes.changed(folder, "", "")):
         return
     if given["withoutWork"]:
         raise TooMuch(given["withoutWork"])

@@ -13,8 +13,8 @@ const TIMEOUT_MS = 10_000
 const COMPILE_SCRIPT = `
 import compileall, glob, os, sys
 os.umask(0o022)
-for pattern in ("*.py", "_swarm_hooks/*.py", "_swarm_startup/*.py", "_swarm_files/*.py", "_swarm_ray/*.py", "swarm/*.py"):
-    for file in glob.glob(pattern):
+for folder in ("", "_swarm_hooks", "_swarm_startup", "_swarm_files", "_swarm_ray", "_swarm_shared", "swarm"):
+    for file in glob.glob(os.path.join(folder, "*.py")):
         compileall.compile_file(file, ddir=os.path.join(sys.argv[1], os.path.dirname(file)), quiet=2)
 `
 

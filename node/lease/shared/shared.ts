@@ -1,29 +1,40 @@
 /**
- * A job's shared directories on this member. The lead has the files, and the others mount them. A helper in the
- * sandbox, `node/python/_swarm_shared`, runs sftp-server or sshfs as the job's user, so the node handles no file.
+ * The directories that this member shares with the others. A helper in the sandbox, `node/python/_swarm_shared`, is
+ * their file system. It runs as the job's user, so the node handles no file.
  */
 import { createHmac } from 'node:crypto'
 import { posix } from 'node:path'
-import { Feature } from '../../../protocol/fit/features.ts'
-import { MAX_DATABASE_CHARS, MAX_DATABASES } from '../../../protocol/messages/end.ts'
 import { EndCause, type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { pause, settleWithin } from '../../core/waiting.ts'
 import { requireAbility } from '../../machine/privileged/abilities.ts'
 import { IMAGE_ROOT } from '../../machine/privileged/mounts/attach.ts'
-import { FUSE_SOCKET, sharingPrograms } from '../../machine/privileged/mounts/fuse.ts'
+import { FUSE_SOCKET } from '../../machine/privileged/mounts/fuse.ts'
+import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import type { Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { RUNTIME_PYTHON, SandboxPaths } from '../sandbox/spec.ts'
+import { EVERYTHING } from './spec.ts'
 
 export const SHARED_PORT = 20083
-/** A mount also breaks when the lead is lost or stops. The protocol gets this long to name that as the cause. */
-const LEAD_FIRST_MS = 15_000
-const LEAD_MISSES = 3
-const CHECK_TIMEOUT_MS = 1000
+
+/** The helper also loses a member that has stopped. The protocol gets this long to name that as the cause. */
+const PROTOCOL_FIRST_MS = 15_000
 const KILL_TIMEOUT_MS = 5000
 const MAX_LINE_CHARS = 8192
+/** Downloads, and kernels that were compiled for this member's GPU. */
+const PRIVATE_IN_HOME = ['.cache', '.nv', '.triton']
+
+export interface SharingInfo {
+  driver: PeerId | undefined
+  /** Whether all members can mount shared directories. */
+  canShare?: boolean | undefined
+  isElastic?: boolean
+  isPerNode?: boolean
+  addsWorkers?: boolean
+  addedIndex?: number | undefined
+}
 
 export interface LeaseSharedOptions {
   self: PeerId
@@ -32,118 +43,144 @@ export interface LeaseSharedOptions {
   root: string
   /** Aborted when the lease's work is to stop. */
   signal: AbortSignal
-  info: () => { driver: PeerId | undefined; features?: string[] | undefined } | undefined
+  info: () => SharingInfo | undefined
   privileged: Privileged
   network: { readonly isAlone: boolean; readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
   program: { fields(): Promise<{ shared: string[]; subdir?: string }> }
   image: { readonly workdir: string | undefined; settings(): Promise<{ folder: string } | undefined> }
-  localPaths?: { readonly workPath: string }
+  localPaths?: { readonly workPath: string; readonly mounted: LocalMounts | undefined }
   files: { readonly rayLog: string }
-  jobApi: { readonly headers: Record<string, string>; closedAt(address: string, signal: AbortSignal): Promise<void> }
+  jobApi: { readonly headers: Record<string, string> }
   reports: { fail(cause: EndCause, error: Error): void }
 }
 
 export class LeaseShared {
-  /** At the lead, the SQLite files that several members wrote. Complete after `close`. */
-  readonly databases = new Set<string>()
+  /** What this member shares, as in `sharedDirs`. Set by `plan`. */
+  dirs: readonly string[] = []
   readonly #options: LeaseSharedOptions
-  readonly #connected = Promise.withResolvers<void>()
+  readonly #listening = Promise.withResolvers<void>()
   readonly #ready = Promise.withResolvers<void>()
   readonly #checked = Promise.withResolvers<void>()
+  /** Resolved once the helper has lost the lead, or has exited. */
+  readonly #over = Promise.withResolvers<void>()
   readonly #failed = new AbortController()
-  #role: 'server' | 'client' | undefined
+  readonly #lostAddresses = new Set<string>()
   #helper: SandboxProcess | undefined
 
   constructor(options: LeaseSharedOptions) {
     this.#options = options
   }
 
-  /** Whether other members write to this one's disk. */
-  get isServer(): boolean {
-    return this.#role === 'server'
+  /** Whether other members may write to this one's disk. */
+  get isOpen(): boolean {
+    return this.#helper !== undefined
   }
 
-  get #leadAddress(): string {
-    const { network, info } = this.#options
-    return network.members.find(({ peer }) => peer === info()?.driver)?.address ?? ''
+  /** A file stays with the member that writes it, unless the job outlives such a member, or has `--shared DIR`. */
+  get #keepsOnLead(): boolean {
+    const { isElastic, isPerNode, addsWorkers } = this.#options.info() ?? {}
+    return addsWorkers === true || (isElastic === true && isPerNode !== true) || !this.dirs.includes(EVERYTHING)
+  }
+
+  /** Call it once the members are known. */
+  async plan(): Promise<void> {
+    const { info, network, program } = this.#options
+    if (!network.isAlone && info()?.canShare === true) this.dirs = (await program.fields()).shared
   }
 
   /**
-   * Resolves once programs can use the directories. Other members wait for the lead, until the attempt's deadline. Call
-   * it after the setup script, which runs on each member by itself.
+   * Resolves once programs can use the directories. What is in them until then must be the same on all members, so call
+   * it after the setup script and after restoring a backup.
    */
   async open(): Promise<void> {
-    const { self, name, info, network, program, privileged, signal } = this.#options
-    const { shared: dirs, subdir = '' } = await program.fields()
-    if (dirs.length === 0) return
-    const base = posix.join(await this.#workingDirectory(), subdir)
-    const paths = dirs.map((dir) => posix.join(base, dir))
-    if (network.isAlone) return await this.#create(paths)
-    // The owner's rule for shared directories was checked against the offer.
-    if (info()?.features?.includes(Feature.shared) !== true) throw new Error('the job was offered without --shared')
-    this.#role = info()?.driver === self ? 'server' : 'client'
-    await this.#startHelper(base, dirs)
+    const { name, privileged, signal } = this.#options
+    if (this.dirs.length === 0) return await this.#createUnmounted()
+    const folders = await this.#folders(this.dirs)
+    await this.#startHelper(folders)
     const stopped = AbortSignal.any([signal, this.#failed.signal])
-    if (this.isServer) return await unlessAborted(this.#ready.promise, stopped)
     const mounts = requireAbility(privileged, 'mounts')
-    await unlessAborted(this.#connected.promise, stopped)
-    for (const path of paths) await mounts.attachShared(name, path)
+    await unlessAborted(this.#listening.promise, stopped)
+    for (const folder of folders) await mounts.attachShared(name, folder)
     await unlessAborted(this.#ready.promise, stopped)
     await mounts.raiseReadahead(name)
   }
 
-  /** A program may take a broken directory for an empty one, so its success does not count. */
-  throwIfBroken(): void {
-    this.#failed.signal.throwIfAborted()
+  /** Stops waiting for a member, and frees its locks. */
+  lost(peer: PeerId): void {
+    const address = this.#addressOf(peer)
+    if (address === undefined) return
+    this.#lostAddresses.add(address)
+    this.#tell(`lost ${address}`)
   }
 
   /**
-   * Call it when the lease stops. Even SIGKILL cannot end a program that waits for the mount, so the mount ends with the
-   * grace period, or as soon as nothing can be saved to it.
+   * Call it when the program has succeeded. Rejects if a write has failed, or a directory is broken: a program may take
+   * that for an empty one.
    */
+  async check(): Promise<void> {
+    if (this.#helper === undefined) return
+    this.#tell('check')
+    await unlessAborted(this.#checked.promise, AbortSignal.any([this.#options.signal, this.#failed.signal]))
+  }
+
+  /** Call it when the lease stops. Even SIGKILL cannot end a program that waits for the mount, so that ends in time. */
   closeAfter(graceOver: AbortSignal): void {
-    if (this.#role !== 'client') return
-    const over = AbortSignal.any([graceOver, this.#failed.signal])
-    void this.#closeWithLead(over)
+    this.#tell('stopping')
+    void unlessAborted(this.#over.promise, graceOver).catch(async () => await this.close())
   }
 
-  async #closeWithLead(over: AbortSignal): Promise<void> {
-    // A checkpoint that fills the link can delay one probe.
-    for (let misses = 0; misses < LEAD_MISSES; misses++) await this.#options.jobApi.closedAt(this.#leadAddress, over)
-    await this.close()
+  /** Resolves once the other members' programs no longer need this member's files. The lead knows when that is. */
+  async released(): Promise<void> {
+    const { self, info } = this.#options
+    if (this.isOpen && !this.#keepsOnLead && info()?.driver !== self) await this.#over.promise
   }
 
-  /** From now on, no other member changes the lead's files, and each access to a mount fails at once. */
+  /** From now on, no other member changes this one's files, and each access to a mount fails at once. */
   async close(): Promise<void> {
     if (this.#helper === undefined) return
-    if (this.isServer) {
-      this.#helper.stdin.write('\n')
-      await settleWithin(CHECK_TIMEOUT_MS, Promise.race([this.#checked.promise, this.#helper.exited]))
-    }
     this.#helper.kill('SIGKILL')
     await settleWithin(KILL_TIMEOUT_MS, this.#helper.exited)
+    this.#over.resolve()
   }
 
-  /** The upload, or else the image's WORKDIR, as programs outside its image see it. */
-  async #workingDirectory(): Promise<string> {
-    const { image, root } = this.#options
-    const folder = (await image.settings())?.folder
-    const work = this.#options.localPaths?.workPath ?? SandboxPaths.work
-    if (folder === undefined) return root + work
-    return posix.join(IMAGE_ROOT, folder === SandboxPaths.work ? work : (image.workdir ?? folder), '.')
+  /** The paths that programs outside the job's image have for these directories, the outer ones first. */
+  async #folders(dirs: readonly string[]): Promise<string[]> {
+    const { image, root, program, localPaths } = this.#options
+    const start = (await image.settings())?.folder
+    const work = localPaths?.workPath ?? SandboxPaths.work
+    const inImage = start === SandboxPaths.work ? work : image.workdir
+    const project = start === undefined ? root + work : posix.join(IMAGE_ROOT, inImage ?? start, '.')
+    const { subdir = '' } = await program.fields()
+    if (!dirs.includes(EVERYTHING)) return dirs.map((dir) => posix.join(project, subdir, dir))
+    // An image without a WORKDIR has no project.
+    return [this.#home, project].flatMap((each) => (each === undefined || each === IMAGE_ROOT ? [] : each))
   }
 
-  /** A program that finds the directories on two providers also finds them on one. */
-  async #create(paths: string[]): Promise<void> {
-    const { privileged, name, files, signal } = this.#options
-    const argv = ['/bin/mkdir', '-p', ...paths]
+  /** Without the user's paths, the home is the directory of Ray and of the sandbox's own files. */
+  get #home(): string | undefined {
+    const { image, localPaths } = this.#options
+    const home = localPaths?.mounted?.home
+    return home !== undefined && image.workdir !== undefined ? IMAGE_ROOT + home : home
+  }
+
+  /** A program that finds the directories of `--shared` on two providers also finds them on one. */
+  async #createUnmounted(): Promise<void> {
+    const { privileged, name, files, program, signal } = this.#options
+    const dirs = (await program.fields()).shared.filter((dir) => dir !== EVERYTHING)
+    if (dirs.length === 0) return
+    const argv = ['/bin/mkdir', '-p', ...(await this.#folders(dirs))]
     const mkdir = await privileged.exec(name, { argv, env: {}, cwd: '/', stdin: 'ignore', stdout: files.rayLog })
     await unlessAborted(mkdir.exited, signal)
   }
 
-  async #startHelper(base: string, dirs: string[]): Promise<void> {
-    const { privileged, name, files, jobApi } = this.#options
+  #addressOf(peer: PeerId | undefined): string | undefined {
+    return this.#options.network.members.find((member) => member.peer === peer)?.address
+  }
+
+  async #startHelper(folders: string[]): Promise<void> {
+    const { self, privileged, name, files, jobApi, network, info } = this.#options
     const helper = await privileged.exec(name, {
+      task: 'beneath',
       argv: [RUNTIME_PYTHON, '-I', '-S', `${SandboxPaths.swarm}/_swarm_shared/main.py`],
       env: { LANG: 'C.UTF-8', PATH: '/usr/bin:/bin' },
       cwd: '/',
@@ -151,21 +188,25 @@ export class LeaseShared {
       stderr: files.rayLog
     })
     this.#helper = helper
-    const { server, client } = sharingPrograms()
+    helper.stdin.on('error', () => {})
+    const home = this.#home
     const settings = {
-      is_server: this.isServer,
-      program: this.isServer ? server : client,
-      base,
-      dirs,
-      address: this.#leadAddress,
+      folders,
+      private: home === undefined ? [] : PRIVATE_IN_HOME.map((each) => posix.join(home, each)),
+      own: this.#addressOf(self),
+      lead: this.#addressOf(info()?.driver),
+      members: network.members.map(({ address }) => address),
       port: SHARED_PORT,
       secret: createHmac('sha256', jobApi.headers['authorization'] ?? '')
         .update('swarm/shared/v1')
         .digest('hex'),
-      fuse_socket: FUSE_SOCKET
+      fuse_socket: FUSE_SOCKET,
+      keeps_on_lead: this.#keepsOnLead,
+      may_grow: info()?.addsWorkers === true,
+      is_added: info()?.addedIndex !== undefined
     }
-    helper.stdin.on('error', () => {})
-    helper.stdin.write(`${JSON.stringify(settings)}\n`)
+    this.#tell(JSON.stringify(settings))
+    for (const address of this.#lostAddresses) this.#tell(`lost ${address}`)
     // The job can write to this pipe too.
     let rest = ''
     helper.stdout?.on('data', (chunk: Buffer) => {
@@ -173,20 +214,28 @@ export class LeaseShared {
       rest = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS)
       for (const line of lines) this.#onLine(line)
     })
-    void helper.exited.then(() => this.#fail('its helper process ended'))
+    void helper.exited.then(() => {
+      this.#fail('its helper process ended')
+      this.#over.resolve()
+    })
+  }
+
+  #tell(line: string): void {
+    this.#helper?.stdin.write(`${line}\n`)
   }
 
   #onLine(line: string): void {
     const { event, detail } = tryParseJsonObject(line) ?? {}
     const text = typeof detail === 'string' ? detail : ''
-    if (event === 'connected') this.#connected.resolve()
+    if (event === 'listening') this.#listening.resolve()
     if (event === 'ready') this.#ready.resolve()
     if (event === 'checked') this.#checked.resolve()
-    if (event === 'database' && this.databases.size < MAX_DATABASES)
-      this.databases.add(text.slice(0, MAX_DATABASE_CHARS).toWellFormed())
     if (event === 'broken') this.#fail(text)
-    if (event === 'disconnected') this.#fail('the connection to the lead ended', LEAD_FIRST_MS)
     if (event === 'refused') this.#fail(text, 0, EndCause.environmentFailed)
+    if (event === 'memberLost') this.#fail('the connection to another provider ended', PROTOCOL_FIRST_MS)
+    if (event !== 'leadLost') return
+    this.#fail('the connection to the lead ended', PROTOCOL_FIRST_MS)
+    this.#over.resolve()
   }
 
   #fail(reason: string, delayMs = 0, cause: EndCause = EndCause.runtimeFailed): void {

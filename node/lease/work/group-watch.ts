@@ -71,7 +71,7 @@ export class GroupWatch {
   }
 
   /** For the member's LeaseEnd. */
-  get observed(): Omit<Observed, 'databases'> {
+  get observed(): Observed {
     const reached = this.#options.network.members.filter(({ peer }) => this.#reached.has(peer)).map(({ rank }) => rank)
     return { hasGroup: this.#hasGroup, isConfined: this.#isConfined, reached }
   }

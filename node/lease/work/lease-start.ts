@@ -61,6 +61,8 @@ export class LeaseStart {
     const envFetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([envFetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
+    await parts.shared.plan()
+    const sharesFiles = parts.shared.dirs.length > 0
     this.#isAheadOfRay = !parts.setup.isWanted && !parts.ray.isOnDemand && this.#mayStartBeforeRay()
     let waitsOnlyForRay = false
     const hasRay = Promise.withResolvers<boolean>()
@@ -78,13 +80,10 @@ export class LeaseStart {
         .then(async () => await this.#mountDirectories())
         .then(async () => await parts.mpi.open(env))
       hasRay.resolve(prepared.then(() => parts.environment.hasRay))
-      // A setup script runs after the Started message, and must come before prestarting and before restoring
-      // checkpoints.
-      if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
-      // Restore last: an earlier attempt's files are newer than those that the preparation writes.
-      const restore = async (): Promise<void> => await parts.saving.restore()
-      const checkPackages = async (): Promise<void> => await this.#checkPackages()
-      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(checkPackages).then(restore)]
+      // A setup script runs after the Started message, and must come before these steps and before prestarting.
+      const finished = parts.setup.isWanted ? prepared : prepared.then(async () => await this.#finishFiles())
+      if (!parts.setup.isWanted) void this.#prestartProgram(sharesFiles ? finished : prepared).catch(() => {})
+      const all = [...inputs, finished]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#earlyStartAllowed.promise, ...all]).then(
@@ -94,9 +93,10 @@ export class LeaseStart {
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
-    // A prestarted Ray worker would miss packages that a shell script installs before it runs the program. In place,
-    // its directory would not exist yet.
+    // A prestarted Ray worker would miss packages that a shell script installs before it runs the program. In place
+    // or with shared files, its directory would not be mounted yet.
     const workerAhead =
+      !sharesFiles &&
       !(PROJECT_VARIABLE in env) &&
       !parts.setup.isWanted &&
       !this.#mayInstallPackages &&
@@ -161,6 +161,14 @@ export class LeaseStart {
     throw failure
   }
 
+  /** Restores late: an earlier attempt's files are newer than those that the preparation writes. */
+  async #finishFiles(): Promise<void> {
+    const { saving, shared } = this.#options.parts
+    await this.#checkPackages()
+    await saving.restore()
+    await shared.open()
+  }
+
   async #mountLocalPaths(): Promise<void> {
     const { localPaths, reports } = this.#options.parts
     await localPaths.mount().catch((error: Error) => {
@@ -170,14 +178,12 @@ export class LeaseStart {
   }
 
   async #mountDirectories(): Promise<void> {
-    const { volumes, shared, setup, reports } = this.#options.parts
+    const { volumes, setup, reports } = this.#options.parts
     await volumes.mountNamed().catch((error: Error) => {
       reports.fail(preparingCause(error), error)
       throw error
     })
-    if (setup.isWanted) return
-    await volumes.mountDefault()
-    await shared.open()
+    if (!setup.isWanted) await volumes.mountDefault()
   }
 
   /** Reports that the program can start. Idempotent. */

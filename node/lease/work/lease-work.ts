@@ -136,6 +136,7 @@ export class LeaseWork {
         this.parts.jobApi.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
         this.parts.scaling.lost(effect.peer)
+        this.parts.shared.lost(effect.peer)
         this.parts.saving.barrier?.remove(effect.peer)
         this.parts.program.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
@@ -255,7 +256,7 @@ export class LeaseWork {
     )
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()
-    if (outcome.cause === EndCause.succeeded) this.parts.shared.throwIfBroken()
+    if (outcome.cause === EndCause.succeeded) await this.parts.shared.check()
     const gpuFault = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
     if (gpuFault !== undefined) return this.parts.reports.gpuFailed(gpuFault)
     const diskFullError = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
@@ -346,7 +347,7 @@ export class LeaseWork {
     await this.parts.setup.stopped()
     if (grace?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, graceOver)
     // Other ranks may still be saving into this member's shared directories.
-    if (grace?.goesOn === true && this.parts.shared.isServer) await this.parts.program.ranksEnded(graceOver)
+    if (grace?.goesOn === true && this.parts.shared.isOpen) await this.parts.program.ranksEnded(graceOver)
     // A program that had to be killed may have left half a file.
     if (grace?.goesOn === true && !graceOver.aborted) await this.parts.saving.finish(graceOver)
     else await this.parts.saving.end()
@@ -358,6 +359,7 @@ export class LeaseWork {
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()
     await this.parts.jobApi.close()
+    if (grace !== undefined) await this.parts.shared.released()
     await this.parts.shared.close()
     const output = keepResults ? await this.parts.results.keepOutput() : undefined
     await usageRecorded
@@ -371,14 +373,14 @@ export class LeaseWork {
     this.parts.network.release()
     const [log] = await Promise.all([this.#closeFiles(keepResults), this.parts.volumes.release()])
     const { lost } = this.parts.results
-    const observed = { ...this.parts.group.observed, databases: [...this.parts.shared.databases] }
-    const { hasGroup, isConfined, reached, databases } = observed
+    const { observed } = this.parts.group
+    const { hasGroup, isConfined, reached } = observed
     this.parts.reports.stopped({
       output,
       log,
       ...(outOfMemory && { outOfMemory }),
       ...(lost && { lost }),
-      ...((hasGroup || isConfined || reached.length + databases.length > 0) && { observed })
+      ...((hasGroup || isConfined || reached.length > 0) && { observed })
     })
   }
 

@@ -12,7 +12,7 @@ import { EnvironmentAliases } from '../environment/aliases.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
 import { WORK_PATHS } from '../sandbox/variable-paths.ts'
-import { MAX_SHARED_DIRS } from '../shared/spec.ts'
+import { EVERYTHING, MAX_SHARED_DIRS } from '../shared/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
 import { PROJECT_VARIABLE, SUBDIR_VARIABLE, subdirOf } from '../sandbox/start-dir.ts'
 
@@ -33,7 +33,7 @@ export interface PrivateFields {
   /** The datasets whose files belong in a directory of the upload. */
   placed: Array<{ name: string; placeIn: string }>
   volumes: JobVolume[]
-  /** Directories below the working directory that all members share. `_swarm_slurm` reads them too. */
+  /** What the members share if all of them can, as in `sharedDirs`. `ray_copies.py` reads it too. */
   shared: string[]
   /** The variables of `--shell-env` whose values have paths into the upload. */
   pathVariables: string[]
@@ -110,7 +110,9 @@ const Volumes = z
 const Placed = z.array(z.object({ name: z.string(), placeIn: z.string().max(1024) }))
 
 const SharedDirs = z
-  .array(z.string().refine((dir) => dir.split('/').every((name) => !['', '.', '..'].includes(name))))
+  .array(
+    z.string().refine((dir) => dir === EVERYTHING || dir.split('/').every((name) => !['', '.', '..'].includes(name)))
+  )
   .max(MAX_SHARED_DIRS)
 
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {

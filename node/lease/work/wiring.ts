@@ -111,7 +111,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...(localPaths.mounted && { projectPath: localPaths.mounted.project }),
     ...(localPaths.isInPlace && { returnsOutside: true }),
     leavesRayResults: program.leavesRayResults,
-    ...(program.subdir !== '' && { subdir: program.subdir })
+    ...(program.subdir !== '' && { subdir: program.subdir }),
+    ...(shared.dirs.length > 0 && { shared: shared.dirs })
   })
   const image: LeaseImage = new LeaseImage({
     ...context,
@@ -236,7 +237,16 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const hub = addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
-  const shared = new LeaseShared({ ...context, localPaths, program, image, network, jobApi, files, reports })
+  const shared: LeaseShared = new LeaseShared({
+    ...context,
+    localPaths,
+    program,
+    image,
+    network,
+    jobApi,
+    files,
+    reports
+  })
   const setup = new LeaseSetup({
     ...context,
     program,

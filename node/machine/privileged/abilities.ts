@@ -95,7 +95,7 @@ interface Mounts {
    */
   attachVolume(name: JobName, hostDir: string, path: string): Promise<void>
   /**
-   * Covers a directory of the job with a FUSE mount that only the job's user can access. The program that listens at
+   * Covers a directory of the job with a FUSE mount that only the job's user can access, except for the mounts in it. The program that listens at
    * `FUSE_SOCKET` gets its descriptor, and has to serve it. Rejects with `attach-failed`.
    */
   attachShared(name: JobName, path: string): Promise<void>

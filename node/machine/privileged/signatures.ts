@@ -84,7 +84,7 @@ const program = is.object<Spec.ExecSpec>({
   env,
   cwd: safeString,
   inImage: is.optional(is.boolean),
-  task: is.optional(is.oneOf('find', 'serve')),
+  task: is.optional(is.oneOf('beneath', 'find', 'serve')),
   stdin: is.optional(is.oneOf('ignore', 'pipe')),
   stdout: hostPath,
   stderr: is.optional(hostPath)

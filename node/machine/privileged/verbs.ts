@@ -241,11 +241,12 @@ export interface ExecSpec {
   /** Whether its root folder is that of the job's image. Default false. */
   inImage?: boolean
   /**
-   * An alternative to running the program. `find` only looks it up: exit code 0, 126 if it cannot be executed, 127 if
+   * `beneath` runs the program without the mounts of shared directories, so that it sees this member's own disk.
+   * `find` only looks it up: exit code 0, 126 if it cannot be executed, 127 if
    * it is missing. With `serve`, `argv` is a managed Python followed by Swarm's `image_shell.py`, or by its `ssh.py`
    * and the folder of the SSH package. These are loaded outside the image, so the image needs no Python.
    */
-  task?: 'find' | 'serve'
+  task?: 'beneath' | 'find' | 'serve'
   /**
    * With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. A 'pipe' can,
    * and stays open for the program's children until the caller closes it.

@@ -9,6 +9,7 @@ import os
 import stat
 
 from _swarm_files import prepared, volumes
+from _swarm_files.placeholders import is_placeholder
 from _swarm_root import ROOT, WORK
 
 # What was sent, and the upper layer.
@@ -28,7 +29,7 @@ _LOCK_CHANGED = "uv locked other packages, from the provider's index; run `uv lo
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, has_caches=False):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out mounts, build products, sockets and deletions, folders, and files that have only got another mode.
+    It leaves out mounts, build products, placeholders, sockets, deletions, folders, and files that have only got another mode.
     It enters no folder that `is_generated`, and with `has_caches`, as for a home, none that `is_cache`.
     `onerror` gets the `OSError` of each folder that cannot be read, and of a lock that is lost. `onskip` gets the path and
     `lstat` of the rest of what differs from `sent`, except for deletions.
@@ -56,8 +57,8 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 continue
             try:
                 info = entry.stat(follow_symlinks=False)
-                is_built = prepared.is_unchanged(os.path.join(work, path), info)
-                if is_built and not stat.S_ISDIR(info.st_mode):
+                is_foreign = is_placeholder(info) or prepared.is_unchanged(os.path.join(work, path), info)
+                if is_foreign and not stat.S_ISDIR(info.st_mode):
                     continue
                 before = _lstat(os.path.join(sent, path)) if sent_folder is not None else None
                 if before is not None and stat.S_IFMT(before.st_mode) != stat.S_IFMT(info.st_mode):
@@ -78,7 +79,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 elif stat.S_ISCHR(info.st_mode):
                     # An overlay marks a deleted file in this way.
                     continue
-                if onskip is not None and not is_built and (before is None or _has_other_attributes(info, before)):
+                if onskip is not None and not is_foreign and (before is None or _has_other_attributes(info, before)):
                     onskip(path, info)
             except FileNotFoundError:
                 # The program has deleted it meanwhile.
@@ -91,7 +92,6 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
     A complete list also has each file that has become a folder, and the reverse.
     """
     folders = [""]
-    shared = volumes.shared_points()
     while folders:
         folder = folders.pop()
         # One listing is much faster than an `lstat` of each file through the overlay.
@@ -100,8 +100,6 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
         files = {each.name for each in listing if not each.is_dir(follow_symlinks=False)}
         for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
             if entry.name in files and not entry.is_dir(follow_symlinks=False):
-                continue
-            if shared and os.path.join(place, entry.name) in shared:
                 continue
             now = _lstat(os.path.join(work, folder, entry.name))
             if now is None:

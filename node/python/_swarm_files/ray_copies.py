@@ -24,7 +24,8 @@ def install(working_dir: Any) -> None:
     async def unpack_and_record(*args: Any, **options: Any) -> Any:
         folder = await unpack(*args, **options)
         for name in json.loads(os.environ.get("SWARM_SHARED_PATHS", "[]")):
-            _link_shared(folder, name)
+            if name != ".":
+                _link_shared(folder, name)
         _record(os.path.realpath(folder))
         return folder
 

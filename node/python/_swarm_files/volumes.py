@@ -6,25 +6,17 @@ import re
 
 
 def mount_points() -> frozenset[str]:
-    """The job's volumes, and the shared directories that the lead holds."""
-    rows = _mounts()
-    volumes = (row[4] for row in rows if re.search(r"/[0-9a-f-]{36}/files$", row[3]))
-    return frozenset(map(_unescaped, volumes)) | _shared(rows)
+    """The job's volumes."""
+    return frozenset(_unescaped(row[4]) for row in _mounts() if re.search(r"/[0-9a-f-]{36}/files$", row[3]))
 
 
 def shared_points() -> frozenset[str]:
-    """The directories of `--shared`. Empty on the lead, where they are ordinary directories."""
-    return _shared(_mounts())
+    """The directories that the members share."""
+    return frozenset(_unescaped(row[4]) for row in _mounts() if row[-3] == "fuse.swarm-shared")
 
 
 def all_mount_points() -> frozenset[str]:
     return frozenset(_unescaped(row[4]) for row in _mounts())
-
-
-def _shared(rows: list[list[str]]) -> frozenset[str]:
-    places = [_unescaped(row[4]) for row in rows if row[-3] == "fuse.swarm-shared"]
-    # Outside of an image, /work shows the files that the mount hides.
-    return frozenset(places + [place[len("/image") :] for place in places if place.startswith("/image/work/")])
 
 
 def _mounts() -> list[list[str]]:

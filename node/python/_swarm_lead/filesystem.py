@@ -132,7 +132,7 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
 
     def open_output_stream(self, path: str, metadata: object, appends: bool = False) -> Any:
         own = self.on_member(path)
-        # `copy_files` would ignore the errors of sshfs.
+        # `copy_files` would ignore errors at the close of a shared file, and the lead outlives this member.
         if is_shared(own) or not self.writes_locally(path):
             writer = Writer(self._client, self.on_lead(path), appends, os.path.isdir(os.path.dirname(own)))
             return pyarrow.PythonFile(io.BufferedWriter(writer), mode="w")

@@ -22,7 +22,7 @@ def is_shared(path: str) -> bool:
 
 
 def is_common(path: str) -> bool:
-    """Whether the path lies in a dataset, or in a directory of `--shared`."""
+    """Whether the path lies in a dataset, or in a shared directory."""
     if is_shared(path):
         return True
     if ROOT:

@@ -21,6 +21,7 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
     attempt, lists = index.read_lists(1, member.attempt - 1)
     versions = _versions(attempt, lists)
     foreign = _of_other_ranks(member, lists, versions) if member.is_per_node and member.number in lists else set()
+    foreign = {path for path in foreign if not member.shares(path)}
     shares = (_share_of(member, path, held) for path, held in versions.items() if path not in foreign)
     files = {name: entry for share in shares for name, entry in share.items()}
     missing = sorted(item for each in lists.values() for item in each.left_out.items())

@@ -16,8 +16,8 @@ MAX_PAUSE_S = 5
 _MAX_SHARE = 0.01
 _STOP_WITHIN_S = 0.1
 _SUPERVISOR = "swarm-sandbox"
-# Ray checks the health of its daemons, and a writer cannot stop while it waits for sshfs.
-_KEPT_RUNNING = ("raylet", "gcs_server", "sshfs", "bwrap", _SUPERVISOR)
+# Ray checks the health of its daemons, and a writer cannot stop while it waits for a shared directory.
+_KEPT_RUNNING = ("raylet", "gcs_server", "swarm-shared", "bwrap", _SUPERVISOR)
 # Resumes the processes when its input ends, also if the saver dies. It is a shell, so that `pkill python` spares it.
 _GUARD = 'trap "" TERM; while read -r pid; do pids="$pid $pids"; done; kill -CONT $pids'
 

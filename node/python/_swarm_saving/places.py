@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from _swarm_files import changes, image, outside, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases
+from _swarm_files.placeholders import is_placeholder
 from _swarm_root import ROOT, WORK
 
 
@@ -85,7 +86,7 @@ class Places:
         prefixes = {f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots}
         # The longest comes first, since an area may lie in another.
         self._prefixes = dict(sorted(prefixes.items(), key=lambda item: -len(item[0])))
-        # Volumes and shared directories are mounted before the saver starts.
+        # Volumes are mounted before the saver starts.
         self._mounted = tuple(f"{place}/" for place in volumes.mount_points())
 
     def place_of(self, path: str) -> str:
@@ -100,7 +101,7 @@ class Places:
         return next(found, None)
 
     def is_here(self, path: str) -> bool:
-        """False for volumes, and for what only the lead holds: shared directories and `~/ray_results`."""
+        """False for volumes, and for `~/ray_results`, which only the lead backs up."""
         return path.partition("/")[0] in self._areas and not f"{self.place_of(path)}/".startswith(self._mounted)
 
     def scan(self) -> Scan:
@@ -120,7 +121,7 @@ class Places:
         for path in (empty | folders_above({*empty, *marks})) - self._areas.keys():
             with contextlib.suppress(OSError):
                 info = os.lstat(self.place_of(path))
-                folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode), path in empty)
+                folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode) & ~stat.S_ISVTX, path in empty)
         return dict(sorted(folders.items()))
 
     def marks_of(self, paths: set[str]) -> dict[str, Mark]:
@@ -182,6 +183,8 @@ def _all_below(root: str) -> Iterator[tuple[str, os.stat_result]]:
             place = f"{folder}/{name}"
             with contextlib.suppress(FileNotFoundError):
                 info = os.lstat(place)
+                if is_placeholder(info):
+                    continue
                 # Reading a pipe would block all further saving.
                 if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode) or stat.S_ISDIR(info.st_mode):
                     yield place[len(root) + 1 :], info

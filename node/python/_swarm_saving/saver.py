@@ -26,7 +26,7 @@ from _swarm_saving.pause import Pauses
 from _swarm_saving.places import Places, Scan, shown
 from _swarm_saving.shards import Shards
 from _swarm_saving.snapshot import Changed, Growing, Snapshot
-from _swarm_saving.writers import find_writers
+from _swarm_saving.writers import find_writers, write_back_mappings
 from swarm import storage
 
 LOOK_EVERY_S, RETRY_S = 0.5, 0.1
@@ -215,18 +215,10 @@ class Saver:
             "is_new": has_changes or has_deletions or is_resized or scan.empty_folders != saved.empty_folders,
             "is_blank": not self._member.is_lead and self._history.is_blank(),
             "obsolete": self.backup.obsolete(scan.marks),
-            # The lead cannot see how a file in its shared directories was opened.
-            "appends": [
-                path
-                for path, writer in writers.items()
-                if writer.flags & os.O_APPEND and not self._places.is_here(path)
-            ],
         }
         reports = self.barrier.meet("scanned", own, _SCAN_WAIT_S)
         if not any(report["is_new"] for report in reports):
             return None
-        for path in {path for report in reports for path in report["appends"]} & self._history.files.keys():
-            self._history.files[path].is_stream = True
         self.backup.obsolete_versions.update(version for report in reports for version in report["obsolete"])
         others = [report for report in reports if report["number"] != own["number"]]
         verdict = self.moments.judge(now, saved, own, others, is_urgent)
@@ -254,6 +246,8 @@ class Saver:
         return Capture(scan, verdict, _CHANGING)
 
     def _scan(self) -> Scan:
+        if self._member.shared:
+            write_back_mappings(self._places)
         try:
             return self._places.scan()
         except (FileNotFoundError, NotADirectoryError):

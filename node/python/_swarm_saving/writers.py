@@ -13,6 +13,7 @@ import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from _swarm_files import image
 from _swarm_saving.places import Mark, Places
 
 _SQLITE_HEADER = b"SQLite format 3\0"
@@ -27,7 +28,7 @@ signal.signal(signal.SIGIO, signal.SIG_IGN)
 
 @dataclass
 class Writer:
-    """How a file is open. Little is known if another member writes it."""
+    """How a file is open."""
 
     pids: set[str] = field(default_factory=set)
     flags: int = 0
@@ -54,13 +55,14 @@ class Writer:
 def find_writers(places: Places, active: dict[str, Mark]) -> dict[str, Writer]:
     """`active` has the files that have changed since the last backup, or were open in it."""
     writers: dict[str, Writer] = {}
-    serves_files = False
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(OSError):
-            serves_files |= _read(f"/proc/{pid}/comm").strip() == b"sftp-server"
+            # That process has the shared files open for the programs of all members, and outlives them.
+            is_program = _read(f"/proc/{pid}/comm").strip() != b"swarm-shared"
             for path, flags, is_no_data in _written_by(pid, places):
                 writer = writers.setdefault(path, Writer())
-                writer.pids.add(pid)
+                if is_program:
+                    writer.pids.add(pid)
                 writer.flags |= flags
                 writer.is_no_data |= is_no_data
             # A mapping needs no descriptor. The first write to it changes the file's times.
@@ -68,11 +70,20 @@ def find_writers(places: Places, active: dict[str, Mark]) -> dict[str, Writer]:
                 if mapped := places.path_of(os.fsdecode(place)):
                     writers.setdefault(mapped, Writer()).is_mapped = True
     for path, mark in active.items():
-        # sftp-server hides its descriptors, and a writer that is still truncating a file has none yet.
-        may_be_hidden = (serves_files or mark.size == 0) and stat.S_ISREG(mark.mode)
+        # A writer that is still truncating a file has no descriptor yet.
+        may_be_hidden = mark.size == 0 and stat.S_ISREG(mark.mode)
         if path in writers or (may_be_hidden and _refuses_lease(places.place_of(path))):
             writers.setdefault(path, Writer()).is_database = _is_database(places.place_of(path))
     return writers
+
+
+def write_back_mappings(places: Places) -> None:
+    """Writes to a mapped file in a shared directory reach the disk beneath it once any descriptor of it is closed."""
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            for place in set(map(os.fsdecode, _SHARED_MAPPING.findall(_read(f"/proc/{pid}/maps")))):
+                if places.path_of(place):
+                    _read(f"/proc/{pid}/root{place.removeprefix(image.ROOT)}", 0)
 
 
 def _written_by(pid: str, places: Places) -> Iterator[tuple[str, int, bool]]:

@@ -6,7 +6,7 @@ import sys
 
 from .allocation import Unsupported, expand_hosts, fail_job
 from .sbatch import sbatch
-from .srun import mpirun, srun
+from .srun import srun
 
 
 def main(command: str, words: list[str]) -> int:
@@ -14,8 +14,6 @@ def main(command: str, words: list[str]) -> int:
         return sbatch(words)
     if command == "srun":
         return srun(words)
-    if command in ("mpirun", "mpiexec"):
-        return mpirun(command, words)
     if command == "scontrol" and words[:2] in (["show", "hostname"], ["show", "hostnames"]):
         print(*expand_hosts(words[2] if words[2:] else None), sep="\n")
         return 0

@@ -16,7 +16,6 @@ from _swarm_root import localized
 
 from .allocation import ADDRESSES, STATE
 from .processes import follow, stop
-from .sync import listing, receive_changes, send_changes
 
 PORT = 20_062
 CONNECT_S = 300
@@ -51,7 +50,6 @@ class Agent:
         # The step of each task.
         self.running: dict[subprocess.Popen[bytes], str] = {}
         self._root = os.getcwd()
-        self._agreed = listing(self._root) if node else {}
         if node:
             self._server = socket.create_server((ADDRESSES[node], PORT))
         else:
@@ -72,11 +70,6 @@ class Agent:
             request = peer.recv()
             if request == "finish":
                 self.finished.set()
-            elif request == "push":
-                peer.send(self._agreed)
-                peer.send(receive_changes(peer, self._root, self._agreed))
-            elif request == "pull":
-                send_changes(peer, self._root, self._agreed)
             elif isinstance(request, tuple):
                 self._signal(*request)
             else:

@@ -86,8 +86,6 @@ def install_commands(folder: Path) -> None:
     start = f"import sys; sys.path.append({str(Path(__file__).parent.parent)!r}); import _swarm_slurm.__main__"
     python = shlex.join([sys.executable, "-IS", "-c", start])
     commands = {name: f'exec {python} {name} "$@"' for name in ("srun", "sbatch", "salloc", "scancel", "scontrol")}
-    if len(HOSTS) > 1:
-        commands.update({name: f'exec {python} {name} "$@"' for name in ("mpirun", "mpiexec")})
     absent = dict.fromkeys(("module", "ml", "activate"), ":")
     for name in ("conda", "mamba"):
         absent[name] = f'case $1 in activate|deactivate|init|shell.*) ;; *) exec {python} {name} "$@";; esac'

@@ -9,7 +9,6 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 from collections import Counter
 from contextlib import ExitStack, suppress
@@ -25,21 +24,17 @@ from .allocation import (
     STATE,
     Unsupported,
     compress,
-    exit_code,
-    fail_job,
     file_name,
     prefixed,
     stop_marker,
 )
 from .processes import later
 from .step import Task, locked, place, read_options
-from .sync import receive_changes, send_changes
 
 # mpirun starts these with srun.
 MPI_DAEMONS = ("hydra_pmi_proxy", "hydra_bstrap_proxy", "orted", "prted")
 # Without Slurm's PMI, each task would be an MPI world of its own. These make MPICH and Open MPI fail instead.
 NO_MPI = {"PMI_PORT": "replace-srun-with-mpirun", "OMPI_MCA_pml": "replace-srun-with-mpirun"}
-IN_MPIRUN = "SWARM_SLURM_MPIRUN"
 
 
 def srun(words: list[str]) -> int:
@@ -62,7 +57,6 @@ def srun(words: list[str]) -> int:
             env.update(NO_MPI)
         environments = [{**env, **own} for own in step_variables(tasks, options)]
         others = sorted({task.node for task in tasks} - {0})
-        synchronize("push", others, root)
         step = environments[0]["SLURM_STEP_ID"]
         for forwarded in (signal.SIGUSR1, signal.SIGUSR2):
             signal.signal(forwarded, lambda number, _: signal_tasks([0, *others], number, step))
@@ -73,28 +67,13 @@ def srun(words: list[str]) -> int:
             peers[rank].send({"argv": options.argv, "cwd": str(folder), "changes": changes, "gpus": tasks[rank].gpus})
         signal.signal(signal.SIGTERM, on_sigterm)
         Thread(target=broadcast_input, args=[peers, options.input != "none"], daemon=True).start()
-        code = collect(peers, [open_outputs(options, own, held) for own in environments], options)
-        # The nodes of a stopped job return their files themselves.
-        if IN_MPIRUN not in env and not stop_marker().exists():
-            synchronize("pull", others, root)
-        return code
+        return collect(peers, [open_outputs(options, own, held) for own in environments], options)
 
 
 def on_sigterm(number: int, _: object) -> None:
     """In a stopped job, srun stays to pass on what its tasks print while they save. Otherwise its exit stops them."""
     if not stop_marker().exists():
         os._exit(128 + number)
-
-
-def mpirun(name: str, words: list[str]) -> int:
-    """Fetches the ranks' files afterward, because mpirun does not wait for the srun that started its daemons."""
-    path = ":".join(folder for folder in os.get_exec_path() if not folder.startswith(os.environ[STATE]))
-    program = shutil.which(name, path=path)
-    if program is None:
-        raise Unsupported("MPI is not installed; pass --with mpich or --with openmpi")
-    code = subprocess.call([program, *words], env={**os.environ, IN_MPIRUN: "1"})
-    synchronize("pull", list(range(1, len(HOSTS))), os.environ["SLURM_SUBMIT_DIR"])
-    return exit_code(code)
 
 
 def refuse_mpi(argv: list[str]) -> None:
@@ -124,18 +103,6 @@ def step_variables(tasks: list[Task], options: argparse.Namespace) -> list[dict[
         neighbors = ",".join(str(other) for other, each in enumerate(tasks) if each.node == task.node)
         variables.append({**prefixed({**shared, **own, "GTIDS": neighbors}), "SLURMD_NODENAME": HOSTS[task.node]})
     return variables
-
-
-def synchronize(direction: str, nodes: list[int], root: str) -> None:
-    for node in nodes:
-        with locked("files"), connect(node) as peer:
-            peer.send(direction)
-            if direction == "push":
-                send_changes(peer, root, peer.recv())
-            conflicts = peer.recv() if direction == "push" else receive_changes(peer, root, {})
-        if conflicts:
-            names = ", ".join(conflicts)
-            fail_job(f"srun: several nodes wrote {names}, but they share no file system; give each task its own file")
 
 
 def broadcast_input(peers: list[Connection], is_read: bool) -> None:

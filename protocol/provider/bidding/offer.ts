@@ -4,12 +4,13 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
-import { Feature, featureMismatch, needsSplit, SHARED_FOR_TRUSTED } from '../../fit/features.ts'
+import { Feature, featureMismatch, needsSplit } from '../../fit/features.ts'
 import { PRIVATE_INDEX } from '../../fit/indexes.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { isolationMismatch } from '../../fit/isolation.ts'
 import { mismatch } from '../../fit/mismatch.ts'
+import { sharingProblem, versionsOffered } from './sharing.ts'
 import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
   type Bid,
@@ -198,7 +199,11 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     name: settings.name,
     region: settings.region,
     // If the job names no Python version, list them all, so that the requester can match its other providers.
-    versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
+    versions: versionsOffered(
+      transition,
+      from,
+      body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions)
+    ),
     addrs: settings.addrs,
     ...udpReport(settings),
     ...absenceFor(transition, from),
@@ -369,14 +374,6 @@ function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalRe
 function attachProblem({ attach }: ProviderSettings, { features = [] }: Requirements): RefusalReason | undefined {
   if (attach !== false || !features.includes(Feature.dev)) return undefined
   return mismatch(RefusalCode.feature, 'features', Feature.dev, '--no-attach')
-}
-
-/** A shared directory lets a job talk to the kernel's FUSE driver, so strangers need the owner's consent. */
-function sharingProblem(transition: Transition, from: PeerId, { features }: Requirements): RefusalReason | undefined {
-  if (features?.includes(Feature.shared) !== true || transition.state.live.settings?.sharesWithAnyone === true)
-    return undefined
-  if (isOwnerOrFriend(transition, from) || knowsRequester(transition, from)) return undefined
-  return mismatch(RefusalCode.feature, 'features', Feature.shared, SHARED_FOR_TRUSTED)
 }
 
 /** The job could install, and so read, any package that the owner's login opens. */

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Feature, SHARED_FOR_TRUSTED, withFeature } from '../../fit/features.ts'
+import { canShare, Feature, SHARED_FOR_TRUSTED, withFeature } from '../../fit/features.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { Bench } from '../_bench.ts'
 import { JOB, NEEDS, REQUESTER, SETTINGS, TRACE } from '../_fixtures.ts'
@@ -13,21 +13,25 @@ const CASES: Array<[who: string, settings: Partial<ProviderSettings>, answer: st
   ['a friend of a provider that cannot mount', { friends: [REQUESTER], versions: SETTINGS.versions }, 'none']
 ]
 
-for (const [who, settings, answer, isPrivate = false] of CASES)
+function offered(needs: typeof NEEDS, settings: Partial<ProviderSettings>, isPrivate: boolean): Bench {
+  const versions = { ...SETTINGS.versions, features: [Feature.shared] }
+  const bench = new Bench(undefined, { ...SETTINGS, allow: ['*'], versions, ...settings })
+  bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate })
+  bench.hear(REQUESTER, { type: 'jobOffer', job: JOB, attempt: 1, name: '', needs, addrs: [], trace: TRACE, oneIn: 0 })
+  return bench
+}
+
+for (const [who, settings, answer, isPrivate = false] of CASES) {
   test(`${who} asks for a shared directory, and gets "${answer}"`, (t) => {
-    const versions = { ...SETTINGS.versions, features: [Feature.shared] }
-    const bench = new Bench(undefined, { ...SETTINGS, allow: ['*'], versions, ...settings })
-    bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate })
-    const needs = withFeature(NEEDS, Feature.shared)
-    bench.hear(REQUESTER, {
-      type: 'jobOffer',
-      job: JOB,
-      attempt: 1,
-      name: '',
-      needs,
-      addrs: [],
-      trace: TRACE,
-      oneIn: 0
-    })
+    const bench = offered(withFeature(NEEDS, Feature.shared), settings, isPrivate)
     t.is(bench.sent('bid').length > 0 ? 'bid' : bench.sent('refusal')[0]?.body.have, answer)
   })
+
+  test(`${who} does not ask for it, and the bid says whether the provider would share`, (t) => {
+    const bids = offered(NEEDS, settings, isPrivate).sent('bid')
+    t.deepEqual(
+      bids.map(({ body }) => canShare(body.versions)),
+      [answer === 'bid']
+    )
+  })
+}

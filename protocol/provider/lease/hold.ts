@@ -21,6 +21,7 @@ import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
 import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
+import { versionsOffered } from '../bidding/sharing.ts'
 import { absenceFor, isPreemptibleBy, rows, unitIds, isOrphan } from '../units.ts'
 import { attemptKey, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
@@ -187,7 +188,7 @@ function grantHold(
     epoch,
     holdTtlMs: HOLD_TTL_MS,
     priceMicroPerGpuHour: body.priceMicroPerGpuHour,
-    versions: versionsFor(needs, settings.versions),
+    versions: versionsOffered(transition, from, versionsFor(needs, settings.versions)),
     addrs: settings.addrs,
     ...(payment && { payment }),
     ...(channel && { payee: { receiver: channel.receiver, authorizer: channel.authorizer } }),

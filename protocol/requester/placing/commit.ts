@@ -2,6 +2,7 @@
  * Sends the Commit, which turns the holds (short reservations of units) of all members into leases. A grant is a
  * provider's signed confirmation of its hold.
  */
+import { canAllShare } from '../../fit/features.ts'
 import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import type {
   Commit,
@@ -300,6 +301,7 @@ export function gangFrom(
     delegates,
     terms,
     ...maxSilenceField(transition.job(commit.job), terms),
+    ...(transition.job(commit.job).spec.oneDirectory && !canAllShare(commit) && { hasSeparateCopies: true }),
     committedAt: transition.at.wallMs,
     startedAt: undefined,
     leased,

@@ -29,7 +29,8 @@ import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Transition } from '../transition.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { plannedAdvance, withAbsence } from './absence.ts'
-import { lackingPathsLast, lacksPaths } from './paths/local-paths.ts'
+import { addsWorkers } from '../../messages/roster.ts'
+import { lackingMountsLast, lacksMounts, lacksPaths, lacksSharing } from './paths/mounts.ts'
 import { trustTest } from './packing.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
@@ -70,7 +71,7 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
   const proven = transition.state.trust?.proven
   const rankings = [unfailed, usable].map((ranking) =>
     failedLast(
-      unprovenLast(lackingPathsLast(transition.context.ranker.rank(ranking, needs, job.job, view), job.spec), proven),
+      unprovenLast(lackingMountsLast(transition.context.ranker.rank(ranking, needs, job.job, view), job.spec), proven),
       pastFailures,
       wallMs
     )
@@ -98,7 +99,7 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
       if (choice === undefined) continue
       const others = choice.ranked
         .slice(nodes)
-        .filter((row) => reliableBids.includes(row) && !lacksPaths(job.spec, row))
+        .filter((row) => reliableBids.includes(row) && !lacksMounts(job.spec, row))
       const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
       return {
         ...choice,
@@ -297,18 +298,25 @@ export function spareCount(nodes: number): number {
   return nodes <= 4 ? 1 : 2
 }
 
-export function planRows(ranked: RankedBid[], nodes: number, spec: Pick<JobSpec, 'needs' | 'inPlace'>): PlanRow[] {
+export function planRows(
+  ranked: RankedBid[],
+  nodes: number,
+  spec: Pick<JobSpec, 'needs' | 'inPlace' | 'oneDirectory'>
+): PlanRow[] {
   const { archiveBytes, dataBytes, hub } = spec.needs
   // A spare must not get the job by responding first if it has a drawback that the plan does not show.
-  const drawbacks = [({ bid }: RankedBid) => isPaid(bid), (row: RankedBid) => lacksPaths(spec, row)].filter(
-    (hasDrawback) => !ranked.slice(0, nodes).some(hasDrawback)
-  )
+  const drawbacks = [
+    ({ bid }: RankedBid) => isPaid(bid),
+    (row: RankedBid) => lacksPaths(spec, row),
+    (row: RankedBid) => lacksSharing(spec, row)
+  ].filter((hasDrawback) => !ranked.slice(0, nodes).some(hasDrawback))
   return ranked.map((row, position) => ({
     peer: row.peer,
     name: row.bid.name,
     region: row.bid.region,
     role: drawbacks.some((hasDrawback) => hasDrawback(row)) ? 'reserve' : roleAt(position, nodes),
     ...(lacksPaths(spec, row) && { lacksPaths: true }),
+    ...(lacksSharing(spec, row) && (nodes > 1 || addsWorkers(spec.needs)) && { lacksSharing: true }),
     units: row.bid.units.map((unit) => unit.unit),
     model: row.bid.units[0]?.model ?? '',
     priceMicroPerGpuHour: row.bid.priceMicroPerGpuHour,

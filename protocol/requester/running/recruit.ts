@@ -13,7 +13,7 @@ import { offerOf } from '../job-offer.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
 import { seeksCheapest } from '../placing/cheapest.ts'
-import { lackingPathsLast } from '../placing/paths/local-paths.ts'
+import { lackingMountsLast } from '../placing/paths/mounts.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
 import type { Transition } from '../transition.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
@@ -23,7 +23,7 @@ import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
 import { missingWorkers, mayRejoin, canKeep, remainingTermMs, notePassedOver } from './workers.ts'
-import { needsOtherRay } from '../../fit/features.ts'
+import { Feature, needsOtherRay, withFeature } from '../../fit/features.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { poolProvidersOf } from '../state.ts'
 import { poolsOf, allocateToPools } from '../placing/pools.ts'
@@ -52,7 +52,7 @@ export function recruit(transition: Transition, job: Job): void {
     .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
     .filter((bid) => mayJoin(transition, job, gang, bid.peer) && vacancy(transition, job, gang, bid) !== undefined)
   const ranked = unprovenLast(
-    lackingPathsLast(
+    lackingMountsLast(
       transition.context.ranker.rank(usable, job.spec.needs, job.job, viewFor(transition, job, usable)),
       job.spec
     ),
@@ -122,11 +122,15 @@ function vacancy(
   return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, ...REPLACED, detail } }
 }
 
-/** The job as a newcomer must run it: with the Python for which the packages were locked, and with the cluster's Ray. */
+/** The job as a newcomer must run it: with the Python for which the packages were locked, the cluster's Ray, and its directory. */
 function forNewcomer(transition: Transition, job: Job, gang: Amendable): Job {
   const { commit } = gang
   const { python = '', ray = '' } = commit.members[0]?.grant.body.versions ?? {}
-  const needs = { ...job.spec.needs, python: minorVersion(python) }
+  const isShared = job.spec.oneDirectory === true && gang.hasSeparateCopies !== true
+  const needs = {
+    ...(isShared ? withFeature(job.spec.needs, Feature.shared) : job.spec.needs),
+    python: minorVersion(python)
+  }
   if (commit.maxNodes !== undefined) {
     if (!needsOtherRay(needs)) needs.ray ||= ray
     // Providers accept the default term even if they leave soon, which would end a job that cannot lose them.

@@ -60,6 +60,14 @@ export const TRAIN_BENCHES: Entry[] = [
     ),
     load: async () => (await import('./shared-files.ts')).bench
   },
+  {
+    names: [
+      ...['start', 'reader', 'reads', 'own_save', 'logged_step'].map((name) => `one_${name}_over_separate`),
+      'one_small_files_s',
+      'one_load_over_tcp'
+    ],
+    load: async () => (await import('./one-directory.ts')).bench
+  },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],

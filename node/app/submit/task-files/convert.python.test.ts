@@ -42,8 +42,8 @@ async function run(task: Conversion, job: { command: string[]; env: object } = r
   const [shell = '', ...args] = job.command
   return await Promise.all(
     addresses.map(async (_, rank) => {
-      const cwd = `${task.file}.${rank}`
-      mkdirSync(cwd)
+      const cwd = `${task.file}.${task.job.shared === 'none' ? rank : 'shared'}`
+      mkdirSync(cwd, { recursive: true })
       writeFileSync(join(cwd, 'job.sh'), readFileSync(task.file))
       const ranks = rankVariables({ rank, addresses, gpus: 2, env: {} })
       const env = { ...ranks, ...job.env, HOME: cwd, PYTHONPATH: join(CODE_FOLDER, 'node/python') }
@@ -56,7 +56,7 @@ test('SkyPilot: each node runs the script to its end, without launcher defaults'
   const script = 'false; echo $SKYPILOT_NODE_RANK $(echo "$SKYPILOT_NODE_IPS" | wc -l) $V $PET_NNODES; exit 3'
   const task = converted(t, `envs: {V: 3.10}\nrun: ${script}`, { nodes: '2' })
   t.like(await run(task), [{ stdout: '0 2 3.10', exitCode: 3 }, { stdout: '1 2 3.10' }])
-  t.is(task.job.workingDir, 'none')
+  t.like(task.job, { workingDir: 'none', shared: 'none' })
   t.deepEqual(readFileFields(task.file, {}, {}).env, { V: '3.10' })
 })
 
@@ -188,7 +188,7 @@ test('a converted file keeps --only and --forget, and is a job file', (t) => {
   t.is(toolOf(file), undefined)
 })
 
-test('Slurm: the script runs once, and srun carries variables, files and exit codes between nodes', async (t) => {
+test('Slurm: the script runs once, and srun carries variables and exit codes between nodes', async (t) => {
   const script = `#SBATCH -N2 -n3 --gpus-per-task=1
 module load python; echo in > input; export X=x
 srun bash -c 'echo $SLURMD_NODENAME $SLURM_LOCALID $CUDA_VISIBLE_DEVICES $X $(<input) > part$SLURM_PROCID; exit $SLURM_PROCID'
@@ -212,7 +212,6 @@ srun --overlap -K sh -c '[ $SLURM_PROCID = 1 ] && sleep 200'`
 
 for (const [line, reason] of [
   ['srun --multi-prog x', /--multi-prog/],
-  ["srun sh -c 'echo $SLURM_PROCID >> all'", /several nodes wrote all/],
   ['echo import mpi4py > m.py; srun python3 m.py', /mpirun/],
   ['srun --gpus=2 --gpus-per-task=1 true', /needs --ntasks/],
   ['mamba run python a.py', /environment.yml/],
@@ -236,7 +235,7 @@ test('Slurm: an array is a map whose pieces write their own logs', async (t) => 
   t.deepEqual(withSlurm({}, step?.job.command ?? []), { features: ['slurm'] })
   t.deepEqual(step?.map?.inputs, ['1..1', '4..4', '7..7'])
   await run(task, { command: fillCommand(step?.job.command ?? [], '4', false), env: {} })
-  t.is(readFileSync(`${task.file}.0/logs/004.txt`, 'utf8'), '4 3 {}\n')
+  t.is(readFileSync(`${task.file}.shared/logs/004.txt`, 'utf8'), '4 3 {}\n')
 })
 
 test("Slurm: an array's workers may run as long as one task, and at least a day", (t) => {

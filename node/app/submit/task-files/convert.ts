@@ -8,6 +8,7 @@ import { convertSkyPilot } from './skypilot.ts'
 import { convertSlurm } from './slurm.ts'
 import { expandRange } from '../job/needs.ts'
 import { UsageError } from '../../command/errors.ts'
+import { NOTHING } from '../../../lease/shared/spec.ts'
 import { USE_NODES } from '../../../jobs/fields/total.ts'
 
 const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
@@ -30,6 +31,9 @@ export function convert(tool: Tool, file: string, typed: TaskInvocation): Conver
     throw new UsageError(`a ${tool} task needs the same number of GPUs on every provider`, USE_NODES)
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)
+  // Only a Slurm cluster has one file system.
+  const hasNodes = (typed.flags.nodes ?? task.job.nodes ?? 1) !== 1
+  if (tool !== 'Slurm' && hasNodes && typed.flags.shared === undefined) task.job.shared = NOTHING
   if (typed.flags.perNode === false)
     task.refuse('--no-per-node', `${tool} decides what each node runs; remove the flag`)
   for (const [name, { inFiles = name }] of ALL_FIELDS) {

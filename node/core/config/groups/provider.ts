@@ -203,7 +203,7 @@ export const provider = {
     default: 'trusted',
     topic: 'environment',
     description:
-      'Whose multi-node jobs may use --shared, which gives them a FUSE mount; trusted means you, friends, peers allowed by ID, and the members of a private network'
+      'Whose multi-node jobs may share a directory, which gives them a FUSE mount; trusted means you, friends, peers allowed by ID, and the members of a private network'
   }),
   shareStatus: setting<boolean>({
     kind: kinds.boolean,

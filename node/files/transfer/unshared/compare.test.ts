@@ -68,8 +68,8 @@ test('a missing file is explained if only other members wrote it', async (t) => 
   t.is(await compare(t, members, "ValueError: 'out'"), undefined)
 })
 
-test('the warning is one line, whose flags are safe to paste', (t) => {
-  t.regex(unsharedText({ directories: ['a', '$(b)\n\x1b'] }), /^[ -~]+ `--shared a --shared '\$\(b\)\?\?'`$/)
+test('the warning is one line of printable characters', (t) => {
+  t.regex(unsharedText({ directories: ['a', '$(b)\n\x1b'] }), /^[ -~]+ a\/, \$\(b\)\?\?\/, [ -~]+$/)
 })
 
 test('a missing path is relative to the subdirectory in which the job starts', async (t) => {

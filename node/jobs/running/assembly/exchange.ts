@@ -161,6 +161,7 @@ export function openExchange(
         const { spec, endedAt, outcome } = stateOf().requester.jobs[id] ?? {}
         return spec?.isRetried === true && endedAt !== undefined && wasInterrupted(outcome)
       },
+      hasSeparateCopies: (job) => gangOf(stateOf().requester.jobs[job])?.hasSeparateCopies === true,
       errorLinesOf: (job) =>
         hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])

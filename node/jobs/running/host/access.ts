@@ -2,7 +2,7 @@
  * Authorizes access to a job's files from the current protocol state, so revoking a lease also revokes access. A
  * lease's `commit` is the message that lists the job's members and terms. Its `driver` is the job's lead.
  */
-import { Feature } from '../../../../protocol/fit/features.ts'
+import { canAllShare, Feature } from '../../../../protocol/fit/features.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
@@ -112,6 +112,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     absent: commit?.amendment?.lost.map(({ peer }) => peer),
     refusesAttach: state.provider.live.settings?.attach === false,
     buildsSources: commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.sourceBuilds)),
+    canShare: commit && canAllShare(commit),
     defersRay: needs.rayOnDemand === true && hasFixedMembers,
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,

@@ -21,7 +21,7 @@ test('a provider offers shared directories unless its host or its owner rules th
     ).versions.features?.includes('shared')
   t.true(offers('trusted', {}))
   t.false(offers('off', {}))
-  t.false(offers('anyone', { sharingMissing: 'no sshfs' }))
+  t.false(offers('anyone', { sharingMissing: 'no FUSE' }))
   t.false(offers('anyone', { isolation: { sandbox: 'process' } }))
 })
 

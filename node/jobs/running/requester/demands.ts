@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { Feature, needsConda, withFeature } from '../../../../protocol/fit/features.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
+import { sharedDirs } from '../../../lease/shared/spec.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Alternative, Concessions, Demands } from '../../../../protocol/job-spec.ts'
 import { NO_RAY, satisfiesMinor } from '../../../../protocol/fit/versions.ts'
@@ -180,8 +181,8 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
 }
 
 /** One provider needs no mount. */
-function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmission): JobSubmission['needs'] {
-  return mayBeMultiNode(needs) && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
+function withShared(needs: JobSubmission['needs'], { shared }: JobSubmission): JobSubmission['needs'] {
+  return mayBeMultiNode(needs) && sharedDirs(shared).length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
 function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {

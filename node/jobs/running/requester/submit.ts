@@ -39,7 +39,7 @@ import type { Declarations } from '../../../lease/environment/check/declarations
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { zoneRuleOf } from '../../../lease/sandbox/time-zone.ts'
-import { sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
+import { EVERYTHING, sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
 import { encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
@@ -288,13 +288,20 @@ function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord,
   return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
 }
 
-/** Members that are independent, or that only serve a model, have no files to share. */
-async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 'comparison'>> {
-  const { needs, env, origin, split } = submission
+/**
+ * Whether the members see one directory without `--shared`. Those that are independent, or only serve a model, have no
+ * files to share. `swarm dev` mirrors the lead's disk, and a shared directory would not outlive its lead.
+ */
+function wantsOneDirectory({ needs, env, origin, split, command, shared = [] }: JobSubmission): boolean {
   const isIndependent = needs.perNode && (env['WORLD_SIZE'] === '1' || env['SWARM_MPI'] === 'local')
-  if (!mayBeMultiNode(needs) || isIndependent || origin?.isReplica === true || split !== undefined) return {}
-  // Such a job outlives its lead, so it cannot use `--shared`.
-  if (survivesLosses(needs)) return {}
+  const isServing = origin?.isReplica === true || split !== undefined
+  if (isIndependent || isServing || isDevSession(command) || survivesLosses(needs)) return false
+  return mayBeMultiNode(needs) && shared.length === 0
+}
+
+/** For the case that a provider cannot share. */
+async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 'comparison'>> {
+  if (!wantsOneDirectory(submission)) return {}
   const usesOutput = await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/)
   return { comparison: { usesOutput, ...omitUndefined({ subdir: submission.repository?.subdir }) } }
 }
@@ -333,7 +340,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       aliases: image === undefined ? submission.local?.aliases : undefined,
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
       declared: image === undefined ? declarationsOf(submission) : undefined,
-      shared: sharedDirs(submission.shared),
+      shared: wantsOneDirectory(submission) ? [EVERYTHING] : sharedDirs(submission.shared),
       subdir,
       localMounts: localMountsOf(submission),
       login: submission.inPlace === true ? submission.login : undefined,
@@ -418,6 +425,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     data: data.map(asDataset),
     waitMs,
     ...(submission.inPlace === true && { inPlace: true }),
+    ...(wantsOneDirectory(submission) && { oneDirectory: true }),
     ...(isTrialOrReplica(submission) && { waitsWhileBusy: true }),
     times,
     dryRun: dryRun === true,

@@ -48,6 +48,8 @@ export interface StorageInfo {
 export interface LeaseInfo {
   /** Whether all members can build source packages. */
   buildsSources?: boolean | undefined
+  /** Whether all members can mount shared directories. */
+  canShare?: boolean | undefined
   requester: PeerId
   /** Whether the requester is neither the owner, a friend, nor a member of this private network. */
   isStranger?: boolean

@@ -206,9 +206,9 @@ export class LeaseSaving {
     const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
     const { members = [], driver, sync, addedIndex, isPerNode } = info() ?? {}
-    const saver = await ray.startSaver()
+    const saver = await ray.startSaver(resultFolders()?.shared !== undefined)
     saver.stdin.on('error', () => {})
-    const { leavesRayResults, projectPath, returnsOutside, ...folders } = resultFolders() ?? {}
+    const { leavesRayResults, projectPath, returnsOutside, shared, ...folders } = resultFolders() ?? {}
     const member = {
       // Such a job may have been queued for several attempts, but it has not run before.
       attempt: this.isDefault ? 1 : attempt,
@@ -219,7 +219,8 @@ export class LeaseSaving {
       peer: this.#savesTogether ? self : '',
       is_per_node: isPerNode === true,
       is_resilient: !this.isDefault && sync?.mode === 'local',
-      every_s: (this.#default?.everyMs ?? 0) / 1000
+      every_s: (this.#default?.everyMs ?? 0) / 1000,
+      shared
     }
     const places = {
       ...folders,

@@ -19,6 +19,7 @@ import ctypes
 import errno
 import json
 import os
+import select
 import signal
 import stat
 import sys
@@ -31,7 +32,9 @@ CLOSE_ON_EXEC, SET_FLAG, SET_STRING, CREATE = 1, 0, 1, 6
 READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS, NO_LINKS = 1, 2, 4, 0x100000, 0x200000
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PRIVATE, SHARED = 1 << 18, 1 << 20
-END_WITH_PARENT = 1
+END_WITH_PARENT, SET_SECUREBITS, KEEP_CAPABILITIES = 1, 28, 4
+# For requests that wait for a process of the job, which must not hold up those of other jobs.
+DEADLINES_S = {"attach_shared": 20}
 
 # With `metacopy`, a file whose mode was changed would have no content in the upper folder. Without `redirect_dir`, renaming
 # an uploaded folder would fail with EXDEV; `changes.py` finds the files of such a folder.
@@ -515,12 +518,15 @@ def make_mount_point(root: str, path: str, uid: int, is_closed: bool = False) ->
 def make_fuse(user: int) -> "tuple[int, int]":
     """Returns the device and the mount. Without `allow_other`, the kernel lets only this user in, and not even root."""
     device = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
-    options = {"source": "lead", "subtype": "swarm-shared", "fd": device, "rootmode": 40000, "user_id": user, "group_id": user}
+    options = {"source": "swarm", "subtype": "swarm-shared", "fd": device, "rootmode": 40000, "user_id": user, "group_id": user}
     return device, new_mount("fuse", {key: str(value) for key, value in options.items()})
 
 
 def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int) -> None:
-    """Covers a folder of the job with a FUSE mount, and sends its device to the job's socket `receiver` below `folder`."""
+    """Covers a folder of the job with a FUSE mount, and sends its device to the job's socket `receiver` below `folder`.
+
+    The mounts below the folder stay visible. The job's process answers the lookups of their mount points.
+    """
     # Only these jobs pay for the import.
     import socket
 
@@ -529,12 +535,29 @@ def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int
     device, tree = make_fuse(user)
     sender = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
     sender.connect(f"/proc/self/fd/{open_below(folder, receiver)}")
+    process = os.open("/proc/self", os.O_PATH)
     move_into(sandbox, {})
+    if IS_ROOT:
+        # The kernel lets only the job's user into such a mount.
+        check("securebits", libc.prctl(SET_SECUREBITS, KEEP_CAPABILITIES))
+        os.setresgid(uid, uid, uid)
+        os.setresuid(uid, uid, uid)
     place = open_below("/", path)
     if IS_ROOT and os.fstat(place).st_uid != uid:
         raise PermissionError(f"{path} does not belong to the job")
-    move_mount(tree, place)
+    below = {each for each in mount_points(process) if each.startswith(f"{path}/")}
+    outermost = [each for each in below if not any(each.startswith(f"{other}/") for other in below)]
+    kept = {each[len(path) :]: clone_opened(open_below("/", each), AT_RECURSIVE) for each in outermost}
     sender.sendmsg([b"%d" % user], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, bytes(ctypes.c_int(device)))])
+    # Otherwise this process would wait for good if the job's process ended.
+    os.close(device)
+    # As in `cover`, Python's files must never be missing. An image has no stage, and none of the host's Python.
+    stage = STAGE if kept and not is_within(path, STAGE) else path
+    move_mount(tree, open_below("/", stage) if stage != path else place)
+    for inner, mount in kept.items():
+        move_mount(mount, open_below(stage, inner))
+    if stage != path:
+        move_mount(tree, place)
 
 
 def make_folder_below(root, path, uid, is_closed=False):
@@ -556,11 +579,16 @@ def make_folder_below(root, path, uid, is_closed=False):
     return place
 
 
+def mount_points(process: int) -> "list[str]":
+    """Those of a process, by its open folder in /proc."""
+    with open(os.open("mountinfo", os.O_RDONLY, dir_fd=process), "rb") as file:
+        places = [line.split(b" ")[4].split(b"\\") for line in file]
+    return [os.fsdecode(start + b"".join(bytes([int(part[:3], 8)]) + part[3:] for part in rest)) for start, *rest in places]
+
+
 def mounts_below(folder):
     """What the host has mounted there, such as the driver's libraries in a container. An overlay would hide it."""
-    with open("/proc/self/mountinfo", encoding="latin1") as file:
-        places = [line.split()[4].encode("latin1").decode("unicode_escape") for line in file]
-    return [place for place in places if place.startswith(f"{folder}/")]
+    return [place for place in mount_points(os.open("/proc/self", os.O_PATH)) if place.startswith(f"{folder}/")]
 
 
 def make_system(store, layer):
@@ -648,12 +676,24 @@ def answer(line):
         return " ".join(str(error).split()) or type(error).__name__
 
 
-for line in sys.stdin.buffer:
-    # Each request has a process of its own, because that process ends up in the sandbox's mount namespace.
+def answer_in_child(line: bytes) -> bytes:
+    """Each request has a process of its own, because that process ends up in the sandbox's mount namespace."""
+    read_end, write_end = os.pipe()
     child = os.fork()
     if child == 0:
-        os.write(1, f"{answer(line)}\n".encode())
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        os.write(write_end, f"{answer(line)}\n".encode())
         wait_for_helper()
         os._exit(0)
-    if os.waitpid(child, 0)[1] != 0:
-        os.write(1, b"it was killed\n")
+    os.close(write_end)
+    with open(read_end, "rb") as answers:
+        if select.select([answers], [], [], DEADLINES_S.get(json.loads(line)[0]))[0]:
+            return answers.readline() or b"it was killed\n"
+    os.kill(child, signal.SIGKILL)
+    return b"the job's file system does not answer\n"
+
+
+# The kernel reaps the children, of which one may not be able to die before its job does.
+signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+for line in sys.stdin.buffer:
+    os.write(1, answer_in_child(line))

@@ -3,13 +3,8 @@ import test from 'ava'
 import { execa } from 'execa'
 import { hasPrivilege } from '../capabilities.ts'
 import { fuseProblem } from './attach.ts'
-import { sharingProblem } from './fuse.ts'
 
 const withFuse = hasPrivilege() && (await fuseProblem()) === undefined ? test : test.skip
-
-test('a host without one of the programs names them', async (t) => {
-  t.regex((await sharingProblem({ client: undefined, server: '/bin/true' })) ?? '', /sshfs or sftp-server/)
-})
 
 withFuse('[needs root, FUSE] a mount gets a larger readahead, and an abort ends the wait for its daemon', async (t) => {
   const script = `mountpoint -q /sys/fs/fuse/connections || mount -t fusectl none /sys/fs/fuse/connections

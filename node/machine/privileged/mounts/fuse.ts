@@ -1,5 +1,5 @@
-/** What a host needs for the FUSE mounts of `--shared`, and how they are ended. `attach.py` makes them. */
-import { existsSync, writeFileSync } from 'node:fs'
+/** What a host needs for the FUSE mounts of shared directories, and how they are ended. `attach.py` makes them. */
+import { writeFileSync } from 'node:fs'
 import { namesIn, readText } from '../host/read.ts'
 import { fuseProblem } from './attach.ts'
 
@@ -9,23 +9,14 @@ export const FUSE_SOCKET = '/ray/.fuse-socket'
 /** The kernel keeps two windows in flight. Its default of 128 KiB cannot fill 40 Mbit/s at 40 ms. */
 const READAHEAD_KIB = 2048
 
-/** Sandboxes see only the programs in /usr. */
-const CLIENTS = ['/usr/bin/sshfs', '/usr/local/bin/sshfs']
-const SERVERS = ['lib/openssh', 'libexec/openssh', 'lib/ssh', 'libexec/ssh'].map((dir) => `/usr/${dir}/sftp-server`)
-
-export function sharingPrograms(): { client: string | undefined; server: string | undefined } {
-  return { client: CLIENTS.find(existsSync), server: SERVERS.find(existsSync) }
-}
-
 /** Why jobs cannot share directories on this host, or undefined if they can. */
-export async function sharingProblem({ client, server } = sharingPrograms()): Promise<string | undefined> {
-  if (client === undefined || server === undefined) return 'sshfs or sftp-server is not installed'
+export async function sharingProblem(): Promise<string | undefined> {
   const problem = await fuseProblem().catch(({ message }: Error) => message)
   return problem && `FUSE cannot be mounted: ${problem}`
 }
 
 /**
- * Aborts the shared directories that these processes see. Killing sshfs normally does that, but a process that holds a
+ * Aborts the shared directories that these processes see. Killing their server normally does that, but a process that holds a
  * mount's descriptor and waits for the same mount cannot be killed. It needs the fusectl file system.
  */
 export function abortSharedMounts(pids: readonly number[]): void {

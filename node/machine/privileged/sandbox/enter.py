@@ -11,8 +11,9 @@ environment and takes its confirmation, and descriptor 4 gives it the filter of 
 With `userns` it is root only in a user namespace, and starts in a copy of the host's mount namespace. It becomes the job's user
 by joining the user namespace of descriptor 5.
 
-The task is `run`, `first` for a sandbox's first program, `feed`, which runs it with a pipe on stdin, `find`, which only looks for
-the program, or `serve`. Then the program is a file of Swarm's on the host whose function `main` runs here, and its arguments are
+The task is `run`, `first` for a sandbox's first program, `feed`, which runs it with a pipe on stdin, `beneath`, which hides the
+mounts of shared directories from it, `find`, which only looks for the program, or `serve`.
+Then the program is a file of Swarm's on the host whose function `main` runs here, and its arguments are
 further folders with modules. It imports everything before, so the job's root folder needs no Python.
 """
 
@@ -29,7 +30,9 @@ NAMESPACES = ("net", "ipc", "uts", "cgroup", "time", "mnt")
 SET_PARENT_DEATH_SIGNAL, SET_SECCOMP, DROP_BOUNDING, SET_NO_NEW_PRIVILEGES = 1, 22, 24, 38
 SECCOMP_FILTER = 2
 SET_DUMPABLE = 4
-REMOUNT_READ_ONLY = 0x1021
+REMOUNT_READ_ONLY, ALL_PRIVATE = 0x1021, 0x44000
+CLONE_NEWNS = 0x20000
+DETACH = 2
 LANDLOCK_CREATE, LANDLOCK_RESTRICT, SCOPE_ABSTRACT_SOCKETS = 444, 446, 1
 CAPABILITIES_VERSION = 0x20080522
 # What shells return for a folder that cannot be entered, for a program that cannot be executed, and for one that does not exist.
@@ -84,6 +87,30 @@ def join(pid, started):
         os.close(namespace)
 
 
+def leave_shared_directories() -> None:
+    """Moves to a copy of the mount namespace that has no mounts of shared directories, now or later."""
+    check("unshare", libc.unshare(CLONE_NEWNS))
+    check("mount", libc.mount(None, b"/", None, ctypes.c_ulong(ALL_PRIVATE), None))
+    while True:
+        with open("/proc/self/mountinfo", "rb") as mounts:
+            rows = [line.split(b" ") for line in mounts if b" - fuse.swarm-shared " in line]
+        if not rows:
+            return
+        # One may lie below another.
+        start, *escaped = min((row[4] for row in rows), key=len).split(b"\\")
+        place = os.open(start + b"".join(bytes([int(part[:3], 8)]) + part[3:] for part in escaped), os.O_PATH)
+        # The job may have changed the path meanwhile.
+        if mount_number(place) not in (row[0] for row in rows):
+            raise OSError("a shared directory has moved")
+        check("umount", libc.umount2(b"/proc/self/fd/%d" % place, DETACH))
+        os.close(place)
+
+
+def mount_number(descriptor: int) -> bytes:
+    with open(f"/proc/self/fdinfo/{descriptor}", "rb") as info:
+        return info.read().split(b"mnt_id:")[1].split()[0]
+
+
 def apparmor_profile(pid):
     """None without AppArmor. The file has a profile and its mode, such as `bwrap (enforce)`."""
     try:
@@ -103,8 +130,8 @@ def take_profile(pid):
 
 def protect_python():
     """The job can reach this Python through /proc/self/exe, and its file may belong to the node's user, which is the job's."""
-    with open("/proc/self/exe", "rb") as python, open(f"/proc/self/fdinfo/{python.fileno()}", "rb") as info:
-        number = info.read().split(b"mnt_id:")[1].split()[0]
+    with open("/proc/self/exe", "rb") as python:
+        number = mount_number(python.fileno())
     with open("/proc/self/mountinfo", "rb") as mounts:
         escaped = next(line.split()[4] for line in mounts if line.split()[0] == number)
     place = escaped.decode("unicode_escape").encode("latin1")
@@ -253,6 +280,8 @@ def main(level, task, pid, started, root, user, groups, folder, *argv):
         # Modules would come from the sandbox, and Python imports some by itself, as for a traceback.
         finders, sys.meta_path = sys.meta_path, []
         join(int(pid), started)
+        if task == "beneath":
+            leave_shared_directories()
         if root != "/":
             os.chroot(root)
         os.chdir("/")

@@ -27,8 +27,8 @@ class Fields(TypedDict, total=False):
     # for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in
     # the background; both change the result, and imply per_node (default: plain DDP)
     sync: Literal["compressed", "local"]
-    # subdirectory of the working directory that all providers of the job read and write together, as on NFS (default:
-    # each has its own files)
+    # the only directory that the providers of the job share; none gives each its own copy, and . refuses providers
+    # that cannot share (default: the project and the home)
     shared: Union[Text, Sequence[Text]]
     # GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0
     # or none for CPU only (default: none)

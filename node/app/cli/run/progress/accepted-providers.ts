@@ -1,7 +1,8 @@
-/** Remembers the providers on which the user has agreed to run jobs without her paths, so that she is asked once. */
+/** Remembers the providers on which the user has agreed to run jobs without her paths or one directory, so that she is asked once. */
 import { type ApiClient, responseJson } from '../../../http/client.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { type Answer, changeAnswers, readAnswers } from '../../../submit/shell/consent.ts'
+import { lacksMounts } from './brief-plan.ts'
 
 /** These answers hold for all projects. `swarm consent` lists them under this heading. */
 const HEADING = 'jobs without your paths'
@@ -15,7 +16,7 @@ export class AcceptedProviders {
     this.#dataDir = dataDir
   }
 
-  /** The rows that lack the paths and need no question. All providers of a testnet are the user's own processes. */
+  /** The rows that lack such a mount and need no question. All providers of a testnet are the user's own processes. */
   async among(rows: readonly PlanRow[]): Promise<PlanRow[]> {
     const answers = await this.#answersFor(rows)
     const known = readAnswers(this.#dataDir).filter(({ project }) => project === HEADING)
@@ -35,7 +36,7 @@ export class AcceptedProviders {
 
   /** The machines of a pool or a join token come and go, so one answer holds for them all. */
   async #answersFor(rows: readonly PlanRow[]): Promise<Map<PlanRow, Answer>> {
-    const lacking = rows.filter(({ lacksPaths, role }) => lacksPaths === true && role !== 'reserve')
+    const lacking = rows.filter((row) => lacksMounts(row) && row.role !== 'reserve')
     if (lacking.length === 0) return new Map()
     const [{ tokens }, { network }] = await Promise.all([
       responseJson(this.#client.people.tokens.$get()),

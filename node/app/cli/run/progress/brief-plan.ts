@@ -30,13 +30,16 @@ export function isHarmless(planned: LogEvent, accepted: readonly PlanRow[] = [])
   )
 }
 
-/** Whether the job would run in a weaker sandbox on somebody else's machine, or without its paths, which the plan warns about. */
+/** Whether the job would run in a weaker sandbox on somebody else's machine, or without its mounts, which the plan warns about. */
 function hasWeakSandbox(rows: readonly PlanRow[]): boolean {
   return rows.some(
     (row) =>
-      row.role !== 'reserve' &&
-      (row.lacksPaths === true || (row.relation !== 'mine' && sandboxText(row.versions) !== ''))
+      row.role !== 'reserve' && (lacksMounts(row) || (row.relation !== 'mine' && sandboxText(row.versions) !== ''))
   )
+}
+
+export function lacksMounts({ lacksPaths, lacksSharing }: PlanRow): boolean {
+  return lacksPaths === true || lacksSharing === true
 }
 
 export function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {

@@ -143,9 +143,9 @@ export class LeaseSetup {
       const failure = (await new SetupScript(await program.setup(), options).run()) ?? (await this.#check())
       if (failure === undefined) {
         await this.#options.volumes.mountDefault()
-        await this.#options.shared.open()
-        // Restore last: an earlier attempt's files are newer than those that the script writes.
+        // Restore late: an earlier attempt's files are newer than those that the script writes.
         await unlessAborted(saving.restore(), signal)
+        await this.#options.shared.open()
         saving.begin()
       }
       this.#result = { failure, logBytes: (await stat(this.#logFile)).size }

@@ -25,3 +25,32 @@ test('a job that does not run in place takes the faster provider', (t) => {
   const { plan } = offered(specOf()).receive('mounting', MOUNTING).job()
   t.like(plan[0], { peer: 'plain', role: 'member', lacksPaths: undefined })
 })
+
+const SHARING = bidOf({ versions: { ...versions, features: [Feature.shared] }, startWaitMs: 500 })
+
+function offeredToThree(last: typeof SHARING): Script {
+  const spec = specOf({ oneDirectory: true })
+  return new Script()
+    .input(submitOf({ ...spec, needs: { ...spec.needs, nodes: 2 } }))
+    .candidates(['plain', 'sharing', 'last'])
+    .receive('plain', bidOf())
+    .receive('sharing', SHARING)
+    .pass(400)
+    .receive('last', last)
+}
+
+test('a provider that cannot share a directory comes last, and is no spare', (t) => {
+  const { awards, plan } = offeredToThree(SHARING).job()
+  t.deepEqual(awards.toSorted(), ['last', 'sharing'])
+  t.like(plan[2], { peer: 'plain', role: 'reserve', lacksSharing: true })
+})
+
+test('it becomes a member if too few others can share, and the plan says so', (t) => {
+  const { plan } = offeredToThree(bidOf({ startWaitMs: 60_000 }))
+    .pass(GOSSIP_GRACE_MS)
+    .job()
+  t.like(plan, [
+    { peer: 'sharing', role: 'member', lacksSharing: undefined },
+    { peer: 'plain', role: 'member', lacksSharing: true }
+  ])
+})

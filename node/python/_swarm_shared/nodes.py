@@ -1,0 +1,66 @@
+"""The files and directories that the kernel knows by a number, and their current paths."""
+
+from __future__ import annotations
+
+import itertools
+
+from .attributes import Attributes
+
+_UNKNOWN = Attributes(*[0] * len(Attributes._fields))
+
+
+class Node:
+    def __init__(self, number: int, path: str | None) -> None:
+        self.number = number
+        # None once it is deleted or replaced.
+        self.path = path
+        # How many lookups the kernel has yet to forget.
+        self.lookups = 0
+        # The number that programs see, which is that of this member's disk.
+        self.shown_inode = 0
+        # From the last lookup: the member that has the content, and what it has said.
+        self.holder, self.attributes, self.found_at = 0, _UNKNOWN, 0.0
+        # Of a link, which may be replaced before the kernel reads it.
+        self.target = ""
+        # The version in the kernel's page cache.
+        self.cached_version = -1
+        self.cached_handles = 0
+        self.has_record_locks = False
+
+
+class Nodes:
+    def __init__(self) -> None:
+        self.by_number: dict[int, Node] = {}
+        self._by_path: dict[str, Node] = {}
+        # The kernel calls the root of each mount 1.
+        self._numbers = itertools.count(2)
+
+    def at(self, path: str) -> Node:
+        if path not in self._by_path:
+            self._by_path[path] = self.add_unnamed()
+            self._by_path[path].path = path
+        return self._by_path[path]
+
+    def add_unnamed(self) -> Node:
+        node = Node(next(self._numbers), None)
+        self.by_number[node.number] = node
+        return node
+
+    def forget(self, node: Node, lookups: int) -> None:
+        node.lookups -= lookups
+        if node.lookups == 0:
+            del self.by_number[node.number]
+            if node.path is not None:
+                self.remove(node.path)
+
+    def remove(self, path: str) -> None:
+        if node := self._by_path.pop(path, None):
+            node.path = None
+
+    def move(self, old: str, new: str, is_folder: bool) -> None:
+        self.remove(new)
+        below = [path for path in self._by_path if path.startswith(f"{old}/")] if is_folder else []
+        for path in [old, *below]:
+            if node := self._by_path.pop(path, None):
+                node.path = new + path[len(old) :]
+                self._by_path[node.path] = node
