@@ -49,6 +49,7 @@ const TWO_GOALS = { Makefile: 'first:\n\tpython a.py $(ARGS)\nsecond:\n\tpython 
 const inBin = (text: string): [string[], Record<string, string>] => [['bash', 'bin/run.sh'], { 'bin/run.sh': text }]
 const RUNS: Array<[command: string[], files: Record<string, string>]> = [
   [['make', 'ARGS=-f second'], {}],
+  [['make'], { Makefile: '.hidden:\n\tpython a.py\n.out/model:\n\tpython b.py\nlast:\n\tpython a.py' }],
   [['make', 'run-b'], { Makefile: 'run-%:\n\tpython $*.py' }],
   [['make'], { Makefile: 'FILE = a.py\nall: FILE = b.py\nall: inner\ninner:\n\tpython $(FILE)' }],
   [['make'], { Makefile: 'sub: rows\n\tpython a.py\nrows:\n\tpython b.py' }],

@@ -81,7 +81,8 @@ class Makefile {
   }
 
   recipes(goals: readonly string[], dir: string): string {
-    const first = [...this.#rules.keys()].find((target) => !target.startsWith('.') && !target.includes('%'))
+    // As in make, a name that begins with a dot is no default goal, unless it has a slash.
+    const first = [...this.#rules.keys()].find((target) => !/^\.[^/]*$|%/.test(target))
     const phony = this.#rules.get('.PHONY')?.prerequisites ?? []
     const lines: string[] = []
     const wasMade = new Map<string, boolean>()
