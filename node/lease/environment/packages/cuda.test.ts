@@ -1,5 +1,5 @@
 import test from 'ava'
-import { checkGpus, cudaNeed, cudaReason, withCuda } from './cuda.ts'
+import { checkGpus, cudaNeed, cudaReason, withCuda, isPypiBuild } from './cuda.ts'
 import { LayerErrorCode } from '../errors.ts'
 import { parseRequirements } from './requirements.ts'
 
@@ -24,6 +24,14 @@ test('a pinned torch of PyPI is known by its version', (t) => {
   t.is(driverOf('-c torch==2.13.0\ntorch'), '580', 'also by a constraint')
 })
 
+test('a later release of torch or vLLM inherits the needs of the newest that is known', (t) => {
+  t.deepEqual([driverOf('torch==2.16.0'), driverOf('torch==2.99.0')], ['580', '580'])
+  t.deepEqual([isPypiBuild('2.16.0', 'cu132'), isPypiBuild('2.99.0', 'cu132')], [true, false])
+  const ptxOf = (vllm: string) => cudaNeed(parseRequirements(`vllm==${vllm}\ntorch==2.14.0`))?.ptx
+  t.like(ptxOf('0.36.0'), { by: 'vllm 0.36.0', driver: '595' })
+  t.is(ptxOf('0.34.1'), undefined)
+})
+
 test('nothing is concluded from what the file leaves open', (t) => {
   for (const text of [
     'torch',
@@ -31,7 +39,6 @@ test('nothing is concluded from what the file leaves open', (t) => {
     'torch==2.13.*',
     'torch==2.13.0+cpu',
     'torch==2.13.0+rocm7.0',
-    'torch==2.99.0',
     'torch==1.13.1',
     'torch==2.13.0 ; sys_platform == "darwin"',
     '-c torch==2.13.0\nrequests',

@@ -23,10 +23,10 @@ export interface CudaNeed {
 }
 
 /**
- * This vLLM is built with CUDA 13.2. It has FlashAttention for Blackwell only as PTX, and likewise Marlin, which loads
+ * From this release on, vLLM is built with CUDA 13.2. It has FlashAttention for Blackwell only as PTX, and likewise Marlin, which loads
  * AWQ and GPTQ weights, from Hopper on. Minor version compatibility does not cover PTX.
  */
-export const VLLM_PTX = { by: 'vllm 0.35.0', driver: '595', compute: '10.0', marlinCompute: '9.0' }
+export const VLLM_PTX = { from: '0.35.0', driver: '595', compute: '10.0', marlinCompute: '9.0' }
 
 /**
  * The minimum driver for each major CUDA version, from NVIDIA's minor version compatibility table: a program built for
@@ -34,10 +34,12 @@ export const VLLM_PTX = { by: 'vllm 0.35.0', driver: '595', compute: '10.0', mar
  */
 const MIN_DRIVERS: Readonly<Record<string, string>> = Object.freeze({ 11: '450', 12: '525', 13: '580' })
 
+/** This release of torch and later ones inherit the needs of the newest that is known. */
+const FIRST_UNKNOWN_TORCH = '2.17'
+
 /** For each CUDA version, the first torch version whose PyPI wheels are built for it. Newest first. */
 const PYPI_TORCH_CUDA: ReadonlyArray<readonly [torch: string, cuda: string]> = [
-  // The CUDA version of later releases is not known yet.
-  ['2.16', ''],
+  ['2.16', '13.2'],
   ['2.11', '13'],
   ['2.8', '12.8'],
   ['2.7', '12.6'],
@@ -88,8 +90,10 @@ export function cudaNeed(
   // Among packages with the same major CUDA version, name torch, which users know best.
   const rank = ({ by, cuda }: CudaNeed): number => Number.parseInt(cuda, 10) + (by.startsWith('torch ') ? 0.5 : 0)
   const [need] = needs.toSorted((a, b) => rank(b) - rank(a))
-  const hasPtx = packages.some(({ name, version }) => requiredNames.has(name) && `${name} ${version}` === VLLM_PTX.by)
-  return hasPtx && need !== undefined && isAtLeast(need.cuda, '13') ? { ...need, ptx: VLLM_PTX } : need
+  const { from, ...ptx } = VLLM_PTX
+  const [vllm = ''] = packages.find(({ name }) => name === 'vllm' && requiredNames.has(name))?.version.split('+') ?? []
+  const hasPtx = isVersion(vllm) && isAtLeast(vllm, from) && need !== undefined && isAtLeast(need.cuda, '13')
+  return hasPtx ? { ...need, ptx: { by: `vllm ${vllm}`, ...ptx } } : need
 }
 
 /** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
@@ -115,7 +119,7 @@ export function cudaOfBuild(build: string): string {
 /** Whether PyPI's wheels of this torch release are the given build, such as `cu128`. */
 export function isPypiBuild(version: string, build: string): boolean {
   const cuda = cudaOf({ name: 'torch', version }, undefined)
-  return cuda !== '' && cuda === cudaOfBuild(build).replace(/\.0$/, '')
+  return cuda !== '' && !isAtLeast(version, FIRST_UNKNOWN_TORCH) && cuda === cudaOfBuild(build).replace(/\.0$/, '')
 }
 
 /** A provider's driver and GPUs. Empty values mean unknown. */
