@@ -56,8 +56,7 @@ class Member:
         self._holder = Holder(self._network, roots)
         self._directory = Directory(self._network, roots, self._holder, lead if settings.keeps_on_lead else own)
         self._files = OpenFiles(self._directory)
-        if own == lead:
-            Sequencer(self._network, roots, self._holder, members, settings.may_grow)
+        self._sequencer = Sequencer(self._network, roots, self._holder, members, settings.may_grow) if own == lead else None
         self._network.listen()
         with LOCK:
             # With a connection, this member notices when the other has ended.
@@ -95,9 +94,16 @@ class Member:
                     self._network.drop(member_at(addresses[0]))
 
     def _check(self) -> None:
+        """The lead's program may end while a Ray actor on another member has written to a file that it keeps open."""
         with LOCK:
-            self._files.finish_all_writes()
-        report("checked")
+            members = self._sequencer.members if self._sequencer else [self._network.own]
+            calls = [self._network.call(member, "finish") for member in members]
+            for call in calls:
+                call.wait()
+            # A member that is lost has no say.
+            if all(call.error or call.result() for call in calls):
+                return report("checked")
+        return report("broken", "a write has failed")
 
     def _on_lost(self, member: int) -> None:
         self._holder.close_all(member)

@@ -55,6 +55,8 @@ class OpenFiles:
         self._directory, self._network = directory, directory.network
         self.by_number: dict[int, OpenFile] = {}
         self._numbers = itertools.count(1)
+        self._has_lost_writes = False
+        self._network.handlers["finish"] = self._finish
 
     def open(self, node: Node, flags: int, invalidate: Invalidate) -> tuple[OpenFile, bool]:
         """Also returns whether the kernel's cache of the file is still right."""
@@ -109,11 +111,19 @@ class OpenFiles:
             try:
                 call.result()
             except OSError as error:
+                self._has_lost_writes = True
                 if file.handle[0] not in self._network.lost:
                     report("broken", f"a write to {os.path.basename(file.node.path or 'a file')} failed: {error.strerror}")
                 raise
 
-    def finish_all_writes(self) -> None:
+    def _finish(self, caller: int) -> bool:
+        """Writes back what files that are still open have got. Returns whether all writes have succeeded."""
+        for node, file in self._mappable().items():
+            file.invalidate(node.number, 0)
+        self._finish_all_writes()
+        return not self._has_lost_writes
+
+    def _finish_all_writes(self) -> None:
         for file in list(self.by_number.values()):
             with contextlib.suppress(OSError):
                 self.finish_writes(file)
@@ -137,7 +147,7 @@ class OpenFiles:
         if wanted.kind != fcntl.F_WRLCK:
             if node in self._mappable():
                 file.invalidate(node.number, 0)
-            self.finish_all_writes()
+            self._finish_all_writes()
         node.has_record_locks |= not wanted.is_flock
         version = self._call_for_lock(file, "lock", wanted, waits)
         if wanted.kind == fcntl.F_UNLCK:

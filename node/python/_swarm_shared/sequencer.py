@@ -19,7 +19,7 @@ class Sequencer:
     def __init__(self, network: Network, roots: Roots, holder: Holder, members: list[int], may_grow: bool) -> None:
         self._network, self._roots, self._holder, self._may_grow = network, roots, holder, may_grow
         # The lead comes first, so that it is never behind.
-        self._members = dict.fromkeys([network.own, *members])
+        self.members = dict.fromkeys([network.own, *members])
         # Where a new member's disk differs from the lead's: whole trees, and paths with other attributes.
         self._replaced: set[str] = set()
         self._changed: set[str] = set(roots.folders)
@@ -30,7 +30,7 @@ class Sequencer:
         if name == "claim" and self._is_locked(path):
             owner = self._network.own
         self._network.applied += 1
-        calls = {member: self._network.call(member, "apply", name, owner, path, *args) for member in self._members}
+        calls = {member: self._network.call(member, "apply", name, owner, path, *args) for member in self.members}
         if self._may_grow and not calls[self._network.own].error:
             outermost = [each for each in paths_of(name, path, *args) if not self._is_replaced(each)]
             (self._changed if name == "change" else self._replaced).update(outermost)
@@ -40,7 +40,7 @@ class Sequencer:
 
     def _join(self, caller: int) -> None:
         """In such a job, the lead has the content of all files."""
-        self._members[caller] = None
+        self.members[caller] = None
         changes: list[tuple[Any, ...]] = []
         for path in sorted(self._replaced):
             if not self._is_replaced(os.path.dirname(path)):

@@ -232,6 +232,21 @@ print(json.dumps([error_of((other / 'large').write_text, 'x' * 100), other.expec
   t.deepEqual(printed, [['EFBIG', 'a write to large failed: File too large']])
 })
 
+it(`${NEEDS} when the lead's program ends, files that others keep open or mapped are written back`, async (t) => {
+  const printed = await withMembers(`
+Path('upload/mapped').write_text('old')
+lead, other = start(2, keeps_on_lead=True)
+memory = mmap.mmap(os.open(other / 'mapped', os.O_RDWR), 0)
+memory[:] = b'new'
+log = open(other / 'log', 'wb', 0)
+log.write(bytes(8_000_000))
+lead.tell('check')
+lead.expect('checked')
+print(json.dumps([(lead.disk / 'mapped').read_text(), os.path.getsize(lead.disk / 'log')]))
+`)
+  t.deepEqual(printed, [['new', 8_000_000]])
+})
+
 for (const [when, listed] of [
   ['later', 2],
   ['although the lead has expected it', 3]
