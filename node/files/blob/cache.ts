@@ -59,7 +59,7 @@ interface Entry {
   /** Set instead of `blob` if only byte ranges are cached. It tracks its own size. */
   ranges?: CachedRanges | undefined
   /** Of a blob with few files, once its manifest has been read. */
-  fingerprints?: ReadonlySet<number> | undefined
+  fingerprints?: readonly number[] | undefined
 }
 
 /** Call `open` first. A partially downloaded blob counts with its full size, which reserves space for the rest. */
@@ -284,7 +284,7 @@ export class BlobCache {
   ): Promise<boolean> {
     let needsCopies = false
     for (const [key, entry] of this.#entries) {
-      if (entry.fingerprints?.isDisjointFrom(fingerprints) === true) continue
+      if (entry.fingerprints?.some((each) => fingerprints.has(each)) === false) continue
       const digest = digestOf(key)
       if (key !== keyOf(digest, undefined) && key !== keyOf(digest, requester)) continue
       const folder = this.#folder(key, entry.diskBytes)

@@ -52,8 +52,8 @@ export function fingerprintsOf(manifest: Manifest): Set<number> {
   return fingerprints
 }
 
-export function ifFew(fingerprints: ReadonlySet<number>): ReadonlySet<number> | undefined {
-  return fingerprints.size < MIN_FILES ? fingerprints : undefined
+export function ifFew(fingerprints: ReadonlySet<number>): number[] | undefined {
+  return fingerprints.size < MIN_FILES ? [...fingerprints] : undefined
 }
 
 /** Never rejects: a blob without them is compared file by file. */

@@ -21,8 +21,7 @@ from .roots import Roots
 class Directory:
     def __init__(self, network: Network, roots: Roots, holder: Holder, keeper: int) -> None:
         """`keeper` is the member that is to have the files that this one writes."""
-        self.network, self.holder = network, holder
-        self._roots, self._keeper = roots, keeper
+        self.network, self.roots, self.holder, self._keeper = network, roots, holder, keeper
         self.nodes = Nodes()
         self._replica = Replica(network, roots, holder, self.nodes)
 
@@ -68,7 +67,7 @@ class Directory:
         if node is None:
             self.network.call(self._keeper, "close", handle)
             raise failure(errno.EEXIST)
-        _update(node, own if self._roots.is_private(path) else self._keeper, attributes)
+        _update(node, own if self.roots.is_private(path) else self._keeper, attributes)
         return node
 
     def refresh(self, node: Node) -> None:
@@ -92,7 +91,7 @@ class Directory:
     def is_everywhere(self, node: Node) -> bool:
         """Whether several members may have a copy of this node, as of an upload or a directory."""
         is_written = stat.S_ISREG(node.attributes.mode) and node.attributes.version != 0
-        return not is_written and node.path is not None and not self._roots.is_private(node.path)
+        return not is_written and node.path is not None and not self.roots.is_private(node.path)
 
     def claim(self, node: Node) -> None:
         """Makes sure that only one member has the content of a file that is to be written."""

@@ -1,6 +1,6 @@
 """Answers the kernel's requests for one shared directory. `kernel.py` names each method's arguments.
 
-The kernel looks up every name anew, so no change has to reach its caches, which could deadlock two members.
+The kernel looks up names anew each time, so no change has to reach its caches, which could deadlock two members.
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ from .open_files import OpenFile, OpenFiles
 
 # For `fstat` and reads. Any use of a path renews the attributes.
 _ATTRIBUTES_VALID_S = 1
+# The names on the way to a mount do not change, and each import of a package may pass them.
+_MOUNT_POINT_VALID_S = 3600
 _DIRECT_IO, _KEEP_CACHE = 1, 2
 _WRITE_OF_PAGES, _IS_FLOCK, _NO_REPLACE = 1, 1, 1
 _SET_MODE, _SET_USER, _SET_GROUP, _SET_SIZE, _SET_ATIME, _SET_MTIME, _HAS_HANDLE, _ATIME_NOW, _MTIME_NOW = (
@@ -233,7 +235,8 @@ class Mount:
         return f"{self._path(parent)}/{name}"
 
     def _entry(self, node: Node) -> bytes:
-        header = struct.pack("Q16xQ8x", node.number, _valid_s(node))
+        name_valid_s = _MOUNT_POINT_VALID_S if node.path in self._directory.roots.above_mounts else 0
+        header = struct.pack("Q8xQQ8x", node.number, name_valid_s, _valid_s(node))
         return header + self._kernel.encode_attributes(node.shown_inode, node.attributes)
 
     def _attributes(self, node: Node) -> bytes:

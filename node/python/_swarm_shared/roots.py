@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+from pathlib import PurePath
 
 from _swarm_files import volumes
 from _swarm_files.aliases import is_within
@@ -19,9 +20,11 @@ class Roots:
     def __init__(self, folders: list[str], private: list[str]) -> None:
         """`private` are directories that stay with each member, as do the mounts below the folders."""
         self.folders = folders
-        others = {each for each in (*private, *volumes.all_mount_points()) if any(is_within(each, top) for top in folders)}
+        mounts = {each for each in volumes.all_mount_points() if any(is_within(each, top) for top in folders)}
+        # The directories that lead to them, such as to the provider's Python in a home of the same name.
+        self.above_mounts = {str(above) for each in mounts for above in (each, *PurePath(each).parents)}
         # The innermost one decides.
-        self._tops = sorted((f"{each}/" for each in {*folders, *others}), key=len, reverse=True)
+        self._tops = sorted((f"{each}/" for each in {*folders, *private, *mounts}), key=len, reverse=True)
 
     def is_private(self, path: str) -> bool:
         return self._top_of(path) not in self.folders or f"/{BYTECODE}/" in f"{path}/"

@@ -327,7 +327,8 @@ os.mkdir(other / 'old/__pycache__')
 os.rename(lead / 'out', lead / 'old')
 print(json.dumps([[os.listdir(member.path), (member / 'old/sub/file').read_text()] for member in (lead, other)]))
 `)
-  t.deepEqual(printed, [Array(2).fill([['old'], 'uploaded'])])
+  const seen = [['old'], 'uploaded']
+  t.deepEqual(printed, [[seen, seen]])
 })
 
 it(`${NEEDS} a member serves only callers with the secret, and only files of the shared directory`, async (t) => {
