@@ -40,11 +40,11 @@ test('without a terminal one line warns, also with --quiet, and the plan marks e
   t.regex(plan.stdout, /^sam +stranger /m)
   t.regex(plan.stdout, /^ann +mine /m)
   place.write('set.csv', '1')
-  const { code, stderr } = await run(`run -q ${both} --output out --data set=set.csv ${PROGRAM}`)
+  // The stand-in providers have no shared directory, and each writes its own name into a file.
+  const files = '--shared none --output out --data set=set.csv'
+  const { code, stderr } = await run(`run -q ${both} ${files} ${PROGRAM}`)
   t.is(code, 0)
-  // Each stand-in provider writes its own name into a file.
-  const rest = stderr.replace(/^warning: providers wrote different files.*\n/m, '')
-  t.regex(rest, /^warning: strangers may .* variables \(TOKEN\) and datasets \(set\); .*--only.*\n$/)
+  t.regex(stderr, /^warning: strangers may .* variables \(TOKEN\) and datasets \(set\); .*--only.*\n$/)
   t.is(place.sent.at(-1)?.only, undefined)
   const { stdout } = await typed(place, `run -dy ${PROGRAM}`)
   t.regex(stdout, /warning: strangers/)
