@@ -97,13 +97,18 @@ def leave_shared_directories() -> None:
         if not rows:
             return
         # One may lie below another.
-        start, *escaped = min((row[4] for row in rows), key=len).split(b"\\")
-        place = os.open(start + b"".join(bytes([int(part[:3], 8)]) + part[3:] for part in escaped), os.O_PATH)
+        place = os.open(unescaped(min((row[4] for row in rows), key=len)), os.O_PATH)
         # The job may have changed the path meanwhile.
         if mount_number(place) not in (row[0] for row in rows):
             raise OSError("a shared directory has moved")
         check("umount", libc.umount2(b"/proc/self/fd/%d" % place, DETACH))
         os.close(place)
+
+
+def unescaped(mount_point: bytes) -> bytes:
+    """Decodes a path of mountinfo without a codec, since none can be imported in the sandbox."""
+    start, *escaped = mount_point.split(b"\\")
+    return start + b"".join(bytes([int(part[:3], 8)]) + part[3:] for part in escaped)
 
 
 def mount_number(descriptor: int) -> bytes:
@@ -133,8 +138,7 @@ def protect_python():
     with open("/proc/self/exe", "rb") as python:
         number = mount_number(python.fileno())
     with open("/proc/self/mountinfo", "rb") as mounts:
-        escaped = next(line.split()[4] for line in mounts if line.split()[0] == number)
-    place = escaped.decode("unicode_escape").encode("latin1")
+        place = unescaped(next(line.split()[4] for line in mounts if line.split()[0] == number))
     # A user namespace may not clear these.
     kept = os.statvfs(place).f_flag & (os.ST_NOSUID | os.ST_NODEV)
     check("remount", libc.mount(None, place, None, ctypes.c_ulong(REMOUNT_READ_ONLY | kept), None))
