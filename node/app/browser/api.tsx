@@ -19,6 +19,11 @@ export class Failure extends Error {
   }
 }
 
+/** Only the listener for other machines uses TLS. */
+function openCommand(): string {
+  return location.protocol === 'https:' ? 'swarm dashboard --listen' : 'swarm dashboard'
+}
+
 const changes = new EventTarget()
 
 /**
@@ -44,7 +49,8 @@ export async function apiFetch(url: string, init: RequestInit = {}): Promise<Res
     if (init.signal?.aborted === true) throw error
     throw new Failure(0, {
       message: 'the node is not responding',
-      hint: 'check that it is running, or start it with `swarm start`'
+      // A node that starts again serves the dashboard at another address.
+      hint: `if it has restarted, run \`${openCommand()}\` for a new URL; if it has stopped, run \`swarm start\` first`
     })
   })
   if (!response.ok) throw await failureOf(response)
@@ -56,7 +62,7 @@ async function failureOf(response: Response): Promise<Failure> {
   if (response.status === 401)
     return new Failure(401, {
       message: 'this dashboard session has expired',
-      hint: 'run `swarm dashboard` to open a new one'
+      hint: `run \`${openCommand()}\` to open a new one`
     })
   try {
     return new Failure(response.status, JSON.parse(text) as ErrorBody)

@@ -1,14 +1,14 @@
 /** The dashboard's entry point: navigation, and the view selected by the URL hash. */
 import { type JSX, render } from 'preact'
-import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { NodeStatus } from '../../jobs/node.ts'
-import { Failure, useLive } from './api.tsx'
+import { useLive } from './api.tsx'
 import { Data } from './data/data.tsx'
 import { Home } from './home/home.tsx'
 import { Jobs } from './jobs/jobs.tsx'
 import { Machines } from './machines/machines.tsx'
 import { Network } from './network/network.tsx'
-import { ErrorNotice, IS_REMOTE_VIEWER, UntrustedText } from './parts/layout.tsx'
+import { Empty, ErrorBoundary, ErrorNotice, IS_REMOTE_VIEWER, UntrustedText } from './parts/layout.tsx'
 import { Queue } from './queue/queue.tsx'
 import { Run } from './run/run.tsx'
 import { Services } from './services/services.tsx'
@@ -57,15 +57,20 @@ function useRoute(): string {
   return route
 }
 
-/** An uncaught error in a view would stop the whole page from rendering, also its navigation. */
-function ViewBoundary({ children }: { children: JSX.Element }): JSX.Element {
-  const [error] = useErrorBoundary((cause: unknown) => reportError(cause)) as [unknown, () => void]
-  if (error === undefined) return children
-  const failure = new Failure(0, {
-    message: 'this view could not be shown',
-    hint: "reload the page; if that does not help, report the error in the browser's console as a bug"
-  })
-  return <ErrorNotice failure={failure} />
+function isAvailable({ isLocalOnly }: View): boolean {
+  return !IS_REMOTE_VIEWER || isLocalOnly !== true
+}
+
+function NotAvailable(): JSX.Element {
+  return (
+    <>
+      <h1>Not on this device</h1>
+      <Empty>
+        This device can view, pause and stop. To run something, open <code>swarm dashboard</code> on the node's own
+        machine.
+      </Empty>
+    </>
+  )
 }
 
 function Dashboard(): JSX.Element {
@@ -73,7 +78,7 @@ function Dashboard(): JSX.Element {
   const { data: status, failure } = useLive<NodeStatus>('status', 3000)
   const [name = '', ...rest] = route.split('/')
   const view = VIEWS.find(({ path }) => path === name) ?? VIEWS[0]
-  const CurrentView = view.component
+  const CurrentView = isAvailable(view) ? view.component : NotAvailable
   useEffect(() => {
     document.title = `${view.title} · ${status?.name ?? 'Swarm'}`
   }, [view, status?.name])
@@ -90,7 +95,7 @@ function Dashboard(): JSX.Element {
         <strong>
           <img src="icon.svg" alt="" width="24" height="24" /> Swarm
         </strong>
-        {VIEWS.filter(({ isLocalOnly }) => !IS_REMOTE_VIEWER || isLocalOnly !== true).map(({ path, title, icon }) => (
+        {VIEWS.filter(isAvailable).map(({ path, title, icon }) => (
           <a href={`#/${path}`} aria-current={path === view.path ? 'page' : undefined}>
             <svg viewBox="0 0 24 24" aria-hidden="true">
               <path d={icon} />
@@ -109,9 +114,9 @@ function Dashboard(): JSX.Element {
       <main tabIndex={-1}>
         <ErrorNotice failure={failure} />
         {status !== undefined && (
-          <ViewBoundary key={view.path}>
+          <ErrorBoundary key={route} of="this view">
             <CurrentView status={status} rest={rest.join('/')} />
-          </ViewBoundary>
+          </ErrorBoundary>
         )}
       </main>
     </>

@@ -120,17 +120,17 @@ function ReceiptTable(props: { title: string; of: StatementLine[]; name: string;
       <Table
         label={title}
         heads={['Ended (UTC)', 'Job', 'Used by', 'Time', 'Per hour', 'Amount', ...(hasReasons ? ['Reason'] : [])]}
-        rows={of
-          .slice(0, MAX_SHOWN_RECEIPTS)
-          .map((line) => [
-            new Date(line.endedAt).toISOString().slice(0, 16).replace('T', ' '),
-            line.job,
-            line.provider === self ? <UntrustedText>{name}</UntrustedText> : 'you',
-            duration(line.unitMs),
-            formatAmount(line.priceMicroPerGpuHour, line.currency),
-            formatAmount(line.amountMicro, line.currency),
-            ...(hasReasons ? [<UntrustedText>{line.dispute}</UntrustedText>] : [])
-          ])}
+        rows={of.slice(0, MAX_SHOWN_RECEIPTS)}
+        keyOf={({ job, provider, endedAt }) => `${job}/${provider}/${endedAt}`}
+        cells={(line) => [
+          new Date(line.endedAt).toISOString().slice(0, 16).replace('T', ' '),
+          line.job,
+          line.provider === self ? <UntrustedText>{name}</UntrustedText> : 'you',
+          duration(line.unitMs),
+          formatAmount(line.priceMicroPerGpuHour, line.currency),
+          formatAmount(line.amountMicro, line.currency),
+          ...(hasReasons ? [<UntrustedText>{line.dispute}</UntrustedText>] : [])
+        ]}
       />
       {of.length > MAX_SHOWN_RECEIPTS && <p class="muted">The file has {of.length - MAX_SHOWN_RECEIPTS} more.</p>}
     </>

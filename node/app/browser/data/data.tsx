@@ -63,7 +63,9 @@ function Holders({ name }: { name: string }): JSX.Element {
         <Table
           label={`Providers that had ${name}`}
           heads={['Provider', 'Relation', 'Claimed region', 'Job', 'From', 'Until', 'Receipts', 'Deletion']}
-          rows={data.holders.map((holder) => [
+          rows={data.holders}
+          keyOf={({ job, peer, fromAt }) => `${job}/${peer}/${fromAt}`}
+          cells={(holder) => [
             <>
               <UntrustedText>{holder.name}</UntrustedText>
               {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
@@ -75,7 +77,7 @@ function Holders({ name }: { name: string }): JSX.Element {
             untilText(holder),
             holder.receipts.length,
             <UntrustedText>{deletionText(holder)}</UntrustedText>
-          ])}
+          ]}
         />
       </div>
       <p>

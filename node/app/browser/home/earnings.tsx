@@ -6,7 +6,7 @@ import { EARNINGS_HEADERS, earningsRows, priorityText, TEST_TOKENS_NOTE } from '
 import { capitalised } from '../../format/text.ts'
 import { useLive } from '../api.tsx'
 import { Statements } from '../bills/statements.tsx'
-import { Card, ErrorNotice, Table } from '../parts/layout.tsx'
+import { Card, ErrorNotice, TextTable } from '../parts/layout.tsx'
 
 /** Polled rarely, because the node reads all of its receipts for each request. */
 const POLL_INTERVAL_MS = 600_000
@@ -28,10 +28,10 @@ export function Earnings({ status }: { status: NodeStatus }): JSX.Element | null
       {data !== undefined && <Statements earnings={data} self={status.peer} />}
       <Card title={title} about={hasProvided ? 'by month, in UTC' : 'in UTC'}>
         <ErrorNotice failure={failure} />
-        <Table
+        <TextTable
           label={hasProvided ? 'Earnings by month' : title}
           heads={heads}
-          rows={rows.map((row) => heads.map((head) => row[EARNINGS_HEADERS.indexOf(head)]))}
+          rows={rows.map((row) => heads.map((head) => row[EARNINGS_HEADERS.indexOf(head)] ?? ''))}
         />
         <p class="muted">
           {hasProvided && `${capitalised(priorityText(status.standing))}. `}

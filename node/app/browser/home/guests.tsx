@@ -30,8 +30,9 @@ function RunningJobs({ status }: { status: NodeStatus }): JSX.Element {
         <Table
           label="Hosted jobs"
           heads={['Job', 'Requester', 'Resources', 'Utilization', '']}
-          keys={leases.map(({ job }) => job)}
-          rows={leases.map((lease) => [
+          rows={leases}
+          keyOf={({ job }) => job}
+          cells={(lease) => [
             <>
               <UntrustedText>{lease.name}</UntrustedText> <span class="muted">{LEASE_PHASES[lease.phase]}</span>
             </>,
@@ -55,7 +56,7 @@ function RunningJobs({ status }: { status: NodeStatus }): JSX.Element {
               </ConfirmButton>
               {lease.requester !== status.peer && !IS_REMOTE_VIEWER && <BanButton lease={lease} />}
             </div>
-          ])}
+          ]}
         />
       )}
     </Card>
@@ -69,12 +70,14 @@ function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
       <Table
         label="Waiting jobs"
         heads={['Requester', 'Needs', 'Waited', 'Job']}
-        rows={queue.map((entry) => [
+        rows={queue}
+        keyOf={({ job }) => job}
+        cells={(entry) => [
           <UntrustedText>{requesterName(entry)}</UntrustedText>,
           <UntrustedText>{requestedResourcesText(entry)}</UntrustedText>,
           duration(Math.max(0, Date.now() - entry.sinceAt)),
           entry.job
-        ])}
+        ]}
       />
     </Card>
   )

@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { bytes } from '../../format/units.ts'
 import { apiFetch, useLive } from '../api.tsx'
 import { DialogButton, Button, useAsyncAction } from '../parts/controls.tsx'
-import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
+import { Card, Empty, ErrorNotice, Table, TextTable, UntrustedText } from '../parts/layout.tsx'
 
 interface ResultDir {
   peer: string
@@ -46,8 +46,9 @@ export function Files({ job }: { job: string }): JSX.Element {
       <Table
         label="Files"
         heads={['File', 'Provider', 'Size', '']}
-        keys={files.map(({ path, folder }) => `${folder.peer}/${path}`)}
-        rows={files.slice(0, rowLimit).map(({ path, sizeBytes, folder: { peer, name } }) => {
+        rows={files.slice(0, rowLimit)}
+        keyOf={({ path, folder }) => `${folder.peer}/${path}`}
+        cells={({ path, sizeBytes, folder: { peer, name } }) => {
           const fileUrl = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
           return [
             <UntrustedText>{path}</UntrustedText>,
@@ -62,7 +63,7 @@ export function Files({ job }: { job: string }): JSX.Element {
               </a>
             </div>
           ]
-        })}
+        }}
       />
       {files.length > rowLimit && <Button onClick={() => setRowLimit(rowLimit * 5)}>More files</Button>}
       {folders.some(({ isCut }) => isCut) && <Empty>The result directory contains more files.</Empty>}
@@ -89,5 +90,5 @@ function TextPreview({ path, address: fileUrl }: { path: string; address: string
   const [head = '', ...rows] = text.split(/\r?\n/).filter((line) => line !== '')
   if (!TABLE_FILE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>
   const cells = (line: string): string[] => line.split(/\.tsv$/i.test(path) ? '\t' : ',')
-  return <Table label={path} heads={cells(head)} rows={rows.slice(0, MAX_PREVIEW_ROWS).map(cells)} />
+  return <TextTable label={path} heads={cells(head)} rows={rows.slice(0, MAX_PREVIEW_ROWS).map(cells)} />
 }

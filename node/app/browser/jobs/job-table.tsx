@@ -45,7 +45,9 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Placed
           ...(hasCost ? ['Cost'] : []),
           'Submitted'
         ]}
-        rows={jobs.map((row) => [
+        rows={jobs}
+        keyOf={(row) => `${row.deputy === undefined ? 'own' : 'deputy'}/${positionOf(row).job}`}
+        cells={(row) => [
           <>
             {row.deputy === undefined ? (
               <a href={`#/jobs/${positionOf(row).job}`}>
@@ -78,7 +80,7 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Placed
           <span class="unbroken">{elapsedText(row) || '–'}</span>,
           ...(hasCost ? [<Cost of={row} />] : []),
           <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
-        ])}
+        ]}
       />
     </>
   )

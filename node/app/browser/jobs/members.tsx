@@ -21,8 +21,9 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
       <Table
         label="Providers"
         heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
-        keys={view.members.map(({ peer }) => peer)}
-        rows={view.members.map((member) => {
+        rows={view.members}
+        keyOf={({ peer }) => peer}
+        cells={(member) => {
           const { peer, name, units: leased, region, lost } = member
           const state = memberStateText(member)
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
@@ -64,7 +65,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
               ''
             )
           ]
-        })}
+        }}
       />
     </Card>
   )

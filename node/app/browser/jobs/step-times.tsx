@@ -17,7 +17,9 @@ export function StepTimes({ view, usage }: { view: JobView; usage: TimelineView[
         <Table
           label="Step times"
           heads={['Provider', 'Steps', 'Compute', 'Share', 'Waiting', 'Sent']}
-          rows={rows.map(({ name, steps, computeMs, waitMs, waitPct, sentBytes }) => [
+          rows={rows}
+          keyOf={({ name }) => name}
+          cells={({ name, steps, computeMs, waitMs, waitPct, sentBytes }) => [
             <UntrustedText>{name}</UntrustedText>,
             steps,
             <span class="step-compute">{duration(computeMs)}</span>,
@@ -29,7 +31,7 @@ export function StepTimes({ view, usage }: { view: JobView; usage: TimelineView[
               {duration(waitMs)} ({waitPct} %)
             </span>,
             bytes(sentBytes)
-          ])}
+          ]}
         />
       </Card>
     </>

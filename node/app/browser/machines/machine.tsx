@@ -71,11 +71,13 @@ function Details({ details }: { details: MachineDetails }): JSX.Element {
         <Table
           label="Jobs on it"
           heads={['Job', 'Requester', 'Units']}
-          rows={jobs.map(({ name, requester, units }) => [
+          rows={jobs}
+          keyOf={({ job }) => job}
+          cells={({ name, requester, units }) => [
             <UntrustedText>{text.peerText(name)}</UntrustedText>,
             <UntrustedText>{text.peerText(requester)}</UntrustedText>,
             units
-          ])}
+          ]}
         />
       </Card>
     </>

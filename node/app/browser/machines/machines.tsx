@@ -52,7 +52,9 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
       <Table
         label="Machines"
         heads={['Machine', 'Owner', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price/h']}
-        rows={shown.map((machine) => [
+        rows={shown}
+        keyOf={({ peer }) => peer}
+        cells={(machine) => [
           <a href={`#/machines/${machine.peer}`}>
             <UntrustedText>{text.machineName(machine)}</UntrustedText>
           </a>,
@@ -66,7 +68,7 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
           <UntrustedText>{text.unitsText(machine) || '–'}</UntrustedText>,
           <span class="unbroken">{text.utilizationText(machine) || '–'}</span>,
           text.yourPriceText(machine) || '–'
-        ])}
+        ]}
       />
       {shown.length === 0 && search !== '' && <Empty>No machine matches.</Empty>}
       {machines.length < 2 && <Empty>No other machines yet. Invite a friend on the home page.</Empty>}

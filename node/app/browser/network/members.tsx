@@ -20,13 +20,15 @@ export function Members(): JSX.Element {
         <Table
           label="Members"
           heads={['Name', 'Role', 'Machine', 'Since', 'Admitted by']}
-          rows={members.map(({ name, isAdmin, enforces, peer, admittedAt, byName }) => [
+          rows={members}
+          keyOf={({ peer }) => peer}
+          cells={({ name, isAdmin, enforces, peer, admittedAt, byName }) => [
             <UntrustedText>{name}</UntrustedText>,
             `${isAdmin ? 'admin' : 'member'}${enforces ? '' : ', enforces nothing'}`,
             <span title={peer}>{shortPeer(peer)}</span>,
             dateTime(admittedAt),
             <UntrustedText>{byName}</UntrustedText>
-          ])}
+          ]}
         />
       </Card>
       {invitations.length > 0 && (
@@ -34,11 +36,13 @@ export function Members(): JSX.Element {
           <Table
             label="Open invitations"
             heads={['Name', 'Valid until', 'Invited by']}
-            rows={invitations.map(({ name, expiresAt, byName }) => [
+            rows={invitations}
+            keyOf={({ name, expiresAt }) => `${name}/${expiresAt}`}
+            cells={({ name, expiresAt, byName }) => [
               <UntrustedText>{name}</UntrustedText>,
               dateTime(expiresAt),
               <UntrustedText>{byName}</UntrustedText>
-            ])}
+            ]}
           />
         </Card>
       )}

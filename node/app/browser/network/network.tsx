@@ -47,7 +47,9 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
         <Table
           label="Providers"
           heads={['Provider', 'Resources', 'Free', 'Price/h', 'Connection', 'Your jobs']}
-          rows={providers.slice(0, rowLimit).map((listing) => rowOf(listing, peers.get(listing.peer)))}
+          rows={providers.slice(0, rowLimit)}
+          keyOf={({ peer }) => peer}
+          cells={(listing) => rowOf(listing, peers.get(listing.peer))}
         />
         {providers.length > rowLimit && <Button onClick={() => setRowLimit(rowLimit * 2)}>More providers</Button>}
       </Card>

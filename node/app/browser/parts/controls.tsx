@@ -1,5 +1,5 @@
 /** Buttons, dialogs and form fields. Buttons and dialogs display the error if their action fails. */
-import type { ComponentChildren, JSX } from 'preact'
+import { type ComponentChildren, createPortal, type JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { apiRequest, type Failure } from '../api.tsx'
 import { ErrorNotice } from './layout.tsx'
@@ -72,18 +72,30 @@ interface DialogButtonProps {
 
 /** A button that opens a modal dialog with a question or a form. */
 export function DialogButton(props: DialogButtonProps): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null)
   const [isOpen, setOpen] = useState(false)
-  const { busy, failure, run } = useAsyncAction()
-  const titleId = useId()
-  useEffect(() => {
-    if (isOpen) dialog.current?.showModal()
-  }, [isOpen])
-  const close = (): void => dialog.current?.close()
   const onClose = (): void => {
     setOpen(false)
     props.onClose?.()
   }
+  return (
+    <>
+      <button type="button" class={props.look ?? 'plain'} onClick={() => setOpen(true)}>
+        {props.button}
+        {props.of !== undefined && <span class="unseen"> {props.of}</span>}
+      </button>
+      {/* Inside a row, the dialog would stop being modal when the list is sorted again and the row moves. */}
+      {isOpen && createPortal(<Dialog {...props} onClose={onClose} />, document.body)}
+    </>
+  )
+}
+
+/** Exists only while it is open, so it starts without the error of an earlier attempt. */
+function Dialog(props: DialogButtonProps): JSX.Element {
+  const dialog = useRef<HTMLDialogElement>(null)
+  const { busy, failure, run } = useAsyncAction()
+  const titleId = useId()
+  useEffect(() => dialog.current?.showModal(), [])
+  const close = (): void => dialog.current?.close()
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
@@ -92,31 +104,23 @@ export function DialogButton(props: DialogButtonProps): JSX.Element {
     })
   }
   return (
-    <>
-      <button type="button" class={props.look ?? 'plain'} onClick={() => setOpen(true)}>
-        {props.button}
-        {props.of !== undefined && <span class="unseen"> {props.of}</span>}
-      </button>
-      {isOpen && (
-        <dialog ref={dialog} class={props.isWide === true ? 'wide' : ''} aria-labelledby={titleId} onClose={onClose}>
-          <form onSubmit={onSubmit}>
-            <h2 id={titleId}>{props.title}</h2>
-            {props.children}
-            <ErrorNotice failure={failure} />
-            <div class="actions">
-              <button type="button" class="plain" onClick={close}>
-                {props.onConfirm === undefined ? 'Close' : 'Cancel'}
-              </button>
-              {props.onConfirm !== undefined && (
-                <button type="submit" class={props.confirmLook ?? 'main'} disabled={busy}>
-                  {props.confirm ?? props.button}
-                </button>
-              )}
-            </div>
-          </form>
-        </dialog>
-      )}
-    </>
+    <dialog ref={dialog} class={props.isWide === true ? 'wide' : ''} aria-labelledby={titleId} onClose={props.onClose}>
+      <form onSubmit={onSubmit}>
+        <h2 id={titleId}>{props.title}</h2>
+        {props.children}
+        <ErrorNotice failure={failure} />
+        <div class="actions">
+          <button type="button" class="plain" onClick={close}>
+            {props.onConfirm === undefined ? 'Close' : 'Cancel'}
+          </button>
+          {props.onConfirm !== undefined && (
+            <button type="submit" class={props.confirmLook ?? 'main'} disabled={busy}>
+              {props.confirm ?? props.button}
+            </button>
+          )}
+        </div>
+      </form>
+    </dialog>
   )
 }
 

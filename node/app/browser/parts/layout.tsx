@@ -1,6 +1,7 @@
 /** The dashboard's layout components. */
 import type { ComponentChildren, JSX } from 'preact'
-import type { Failure } from '../api.tsx'
+import { useErrorBoundary } from 'preact/hooks'
+import { Failure } from '../api.tsx'
 
 export function Card(props: {
   title: string
@@ -68,6 +69,17 @@ export function ErrorNotice({ failure }: { failure: Failure | undefined }): JSX.
   )
 }
 
+/** Keeps a rendering error to its children. Uncaught, it would stop the whole page, also its navigation. */
+export function ErrorBoundary({ of, children }: { of: string; children: ComponentChildren }): JSX.Element {
+  const [error] = useErrorBoundary((cause: unknown) => reportError(cause)) as [unknown, () => void]
+  if (error === undefined) return <>{children}</>
+  const failure = new Failure(0, {
+    message: `${of} could not be shown`,
+    hint: "reload the page; if that does not help, report the error in the browser's console as a bug"
+  })
+  return <ErrorNotice failure={failure} />
+}
+
 /** A prominent number, with its name above and details below. */
 export function Metric({ name, value, more }: { name: ComponentChildren; value: string; more: string }): JSX.Element {
   return (
@@ -94,21 +106,34 @@ export function ChartDataTable(props: {
       <summary>
         Data<span class="unseen"> for {props.of}</span>
       </summary>
-      <Table heads={props.heads} rows={props.rows()} label={props.of} />
+      <TextTable heads={props.heads} rows={props.rows()} label={props.of} />
     </details>
   )
 }
 
-interface TableProps {
+/** A table of plain values. Its rows hold no state, so their position identifies them. */
+export function TextTable({
+  rows,
+  ...props
+}: {
   label: string
   heads: string[]
-  rows: ComponentChildren[][]
-  /** Identifies each row, so that its open dialog stays with it when other rows come and go. */
-  keys?: string[]
+  rows: Array<Array<string | number>>
+}): JSX.Element {
+  return <Table {...props} rows={[...rows.entries()]} keyOf={([index]) => index} cells={([, row]) => row} />
+}
+
+interface TableProps<Row> {
+  label: string
+  heads: string[]
+  rows: readonly Row[]
+  /** Identifies a row, so that its focus and its open dialog stay with it when other rows come and go. */
+  keyOf: (row: Row) => string | number
+  cells: (row: Row) => ComponentChildren[]
 }
 
 /** Renders nothing if there are no rows. */
-export function Table(props: TableProps): JSX.Element | null {
+export function Table<Row>(props: TableProps<Row>): JSX.Element | null {
   if (props.rows.length === 0) return null
   return (
     // A scrollable region must be focusable by keyboard.
@@ -122,9 +147,9 @@ export function Table(props: TableProps): JSX.Element | null {
           </tr>
         </thead>
         <tbody>
-          {props.rows.map((row, index) => (
-            <tr key={props.keys?.[index]}>
-              {row.map((cell, column) => (
+          {props.rows.map((row) => (
+            <tr key={props.keyOf(row)}>
+              {props.cells(row).map((cell, column) => (
                 <td data-head={props.heads[column]}>
                   <div>{cell}</div>
                 </td>

@@ -63,11 +63,13 @@ function Totals({ queue }: { queue: NetworkQueue }): JSX.Element {
       <Table
         label="Totals by user"
         heads={['User', 'Running', 'Waiting']}
-        rows={userTotals(queue).map(({ user, running, waiting }) => [
+        rows={userTotals(queue)}
+        keyOf={({ user }) => user}
+        cells={({ user, running, waiting }) => [
           <UntrustedText>{user}</UntrustedText>,
           totalText(running) || '–',
           totalText(waiting) || '–'
-        ])}
+        ]}
       />
     </Card>
   )
@@ -83,7 +85,9 @@ function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['stat
       <Table
         label={`${capitalised(state)} jobs`}
         heads={['User', 'GPUs', 'Machines', 'Time limit', isWaiting ? 'Estimated start' : 'Ends at the latest']}
-        rows={jobs.map((job) => [
+        rows={jobs}
+        keyOf={({ id }) => id}
+        cells={(job) => [
           <>
             <UntrustedText>{userText(job)}</UntrustedText>{' '}
             {job.own && <a href={`#/jobs/${job.own.job}`}>{peerText(job.own.name) || job.own.job}</a>}
@@ -97,7 +101,7 @@ function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['stat
           </>,
           duration(job.maxTimeMs),
           timeText(isWaiting ? job.startAt : job.untilAt)
-        ])}
+        ]}
       />
       {jobs.some(({ isYielding }) => isYielding) && <p class="muted">{capitalised(YIELDING_NOTE)}.</p>}
       {jobs.length === 0 && <Empty>No machine reports a {state} job.</Empty>}

@@ -128,14 +128,16 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
       <Table
         label={`Replicas of ${name}`}
         heads={['Replica', 'State', 'Provider', 'Requests served']}
-        rows={replicas.map((replica) => [
+        rows={replicas}
+        keyOf={({ job }) => job}
+        cells={(replica) => [
           <a href={`#/jobs/${replica.job}`}>{replica.job}</a>,
           <>
             {replica.state} <span class="muted">{replica.doing}</span>
           </>,
           <UntrustedText>{replica.providers.join(', ')}</UntrustedText>,
           count(replica.answered, 'request')
-        ])}
+        ]}
       />
       {!IS_REMOTE_VIEWER && models.length > 0 && state !== 'resting' && state !== 'failed' && (
         <ChatBox service={name} models={models} />

@@ -38,23 +38,25 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
       <Table
         label={`Machines of ${name}`}
         heads={['Machine', 'State', 'Done']}
-        rows={workers.slice(0, MAX_ROWS).map((worker) => [
+        rows={workers.slice(0, MAX_ROWS)}
+        keyOf={({ job }) => job}
+        cells={(worker) => [
           <a href={`#/jobs/${worker.job}`}>
             <UntrustedText>{worker.provider || worker.job}</UntrustedText>
           </a>,
           worker.state,
           count(worker.done, 'piece')
-        ])}
+        ]}
       />
       <Table
         label={`Failed pieces of ${name}`}
         heads={['Piece', 'Error']}
-        rows={failures
-          .slice(0, MAX_ROWS)
-          .map((failure) => [
-            <UntrustedText>{failure.input}</UntrustedText>,
-            <UntrustedText>{failure.reason}</UntrustedText>
-          ])}
+        rows={failures.slice(0, MAX_ROWS)}
+        keyOf={({ piece }) => piece}
+        cells={(failure) => [
+          <UntrustedText>{failure.input}</UntrustedText>,
+          <UntrustedText>{failure.reason}</UntrustedText>
+        ]}
       />
     </Card>
   )

@@ -89,7 +89,9 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       <Table
         label={`Trials of ${name}`}
         heads={['Trial', 'Parameters', metric, 'Step', 'State']}
-        rows={sorted.slice(0, MAX_ROWS).map((trial) => [
+        rows={sorted.slice(0, MAX_ROWS)}
+        keyOf={({ number }) => number}
+        cells={(trial) => [
           trial.job === undefined ? String(trial.number) : <a href={`#/jobs/${trial.job}`}>{trial.number}</a>,
           Object.entries(trial.params)
             .map(([param, value]) => `${param} ${typeof value === 'number' ? Number(value.toPrecision(4)) : value}`)
@@ -97,7 +99,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
           valueCell(trial),
           trial.step,
           trial.number === best ? <span class="state good">best</span> : trialState(trial)
-        ])}
+        ]}
       />
     </Card>
   )
