@@ -7,6 +7,7 @@ import { type ConfigRow, defaultText, shownValue } from '../../core/config/optio
 import { configFileOf } from '../../core/config/paths.ts'
 import { settingOf } from '../../core/config/setting.ts'
 import { CONFIG_KEYS, type ConfigKey } from '../../core/config/table.ts'
+import { keepWholeDays } from '../../jobs/migrations/schedules.ts'
 import type { Manifest } from './format.ts'
 
 /**
@@ -39,7 +40,10 @@ export function unsavedSettings(rows: readonly ConfigRow[], warnings: string[]):
 }
 
 /** Saves the manifest's settings to the config.json in `dir`, and returns warnings. */
-export function restoreSettings(dir: string, { settings }: Manifest): string[] {
+export function restoreSettings(dir: string, manifest: Pick<Manifest, 'settings'>): string[] {
+  const settings = { ...manifest.settings }
+  // Saving would give a schedule today's meaning, before the migration sees it.
+  if (typeof settings['hours'] === 'string') settings['hours'] = keepWholeDays(settings['hours'])
   const file = configFileOf(dir)
   const keys = CONFIG_KEYS.filter((key) => key in settings || NOT_RESTORED.includes(key))
   patchConfigFile(file, Object.fromEntries(keys.map((key) => [key, settings[key] ?? undefined])))

@@ -1664,7 +1664,7 @@ export interface ServiceState extends WorkloadState {
   reason?: string | undefined
   warm?:
     | {
-        /** as given with `--warm`, in the local time of the service's node */
+        /** the hours of `--warm`, in the local time of the service's node */
         hours: string
         /** how long that keeps a replica; with `auto`, as learned so far */
         hoursPerWeek: number
@@ -3456,7 +3456,7 @@ export interface Operations {
       reason?: string | undefined
       warm?:
         | {
-            /** as given with `--warm`, in the local time of the service's node */
+            /** the hours of `--warm`, in the local time of the service's node */
             hours: string
             /** how long that keeps a replica; with `auto`, as learned so far */
             hoursPerWeek: number
@@ -3643,7 +3643,7 @@ export interface Operations {
       reason?: string | undefined
       warm?:
         | {
-            /** as given with `--warm`, in the local time of the service's node */
+            /** the hours of `--warm`, in the local time of the service's node */
             hours: string
             /** how long that keeps a replica; with `auto`, as learned so far */
             hoursPerWeek: number

@@ -4,7 +4,7 @@ import { MAX_LIST_BYTES } from '../../../protocol/network/file-exclusions.ts'
 import { IMAGES, parseImages } from '../../core/offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../../core/offering/power-limit.ts'
 import { ALLOWED, allowedEntry } from '../../core/offering/allowed.ts'
-import { HOURS, parseHours } from '../../core/offering/hours.ts'
+import { HOURS, parseHours, spellOutDays } from '../../core/offering/hours.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
 import { all, Count } from '../../core/schema.ts'
 import { parseAmount } from '../../core/text/money.ts'
@@ -50,6 +50,7 @@ export const ProviderPatchSchema = z
       .string()
       .max(1000)
       .refine((text) => parseHours(text) !== undefined, `must be ${HOURS}`)
+      .overwrite(spellOutDays)
   })
   .partial()
   .strict()

@@ -5,7 +5,7 @@ import { isIndexEntry } from '../../../protocol/fit/indexes.ts'
 import { commaList } from '../text/comma-list.ts'
 import { absoluteTarget, splitTargets, TARGETS } from '../notify/target.ts'
 import { ALLOWED, allowedEntry } from '../offering/allowed.ts'
-import { HOURS, parseHours } from '../offering/hours.ts'
+import { HOURS, parseHours, spellOutDays } from '../offering/hours.ts'
 import { IMAGES, parseImages } from '../offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../offering/power-limit.ts'
 import { parseMetricsAddress } from './metrics-address.ts'
@@ -216,7 +216,7 @@ const rawHours = validatedBy(parseHours, HOURS, 'HOURS')
 /** A schedule of time ranges, with "no restriction" normalized to ''. */
 export const hours: Kind<string> = {
   ...rawHours,
-  schema: rawHours.schema.transform((value) => (parseHours(value)?.length === 0 ? '' : value))
+  schema: rawHours.schema.transform((value) => (parseHours(value)?.length === 0 ? '' : spellOutDays(value)))
 }
 
 export const money: Kind<string> = validatedBy(

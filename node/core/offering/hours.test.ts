@@ -26,6 +26,17 @@ test('a range belongs to the day on which it begins', (t) => {
   t.deepEqual(at('wed 3-4', '2026-12-23T04:00'), [false, 'Wed Dec 30 2026 03:00'], 'a week later')
 })
 
+test('a list of days shares the hours that follow it', (t) => {
+  for (const [list, meaning] of Object.entries({
+    'mon,wed,fri 8-12': 'mon 8-12, wed 8-12, fri 8-12',
+    'Mon-Tue , thu22:30-8, sat,sun': 'mon-tue 22:30-8, thu 22:30-8, sat 0-24, sun 0-24',
+    'mon,tue 8-9, wed,thu 9-10': 'mon 8-9, tue 8-9, wed 9-10, thu 9-10',
+    'sat, sun, 22-8': 'sat 0-24, sun 0-24, 22-8'
+  }))
+    t.deepEqual(parseHours(list), parseHours(meaning) ?? [], list)
+  t.deepEqual(at('mon,wed,fri 8-12', '2026-12-21T12:00'), [false, 'Wed Dec 23 2026 08:00'])
+})
+
 test('the hours hold on days on which the clock is changed', async (t) => {
   // Clocks in Berlin go forward on 2027-03-28 at 2:00, and back on 2026-10-25 at 3:00. Only a new process takes another zone.
   const program = `
@@ -55,6 +66,7 @@ test('what is no range of hours is not accepted', (t) => {
     '8-9-10',
     'mon-foo 8-9',
     'moon',
+    'always,mon 8-9',
     '22-8;',
     '-',
     ',',

@@ -1,11 +1,11 @@
 /**
- * The hours in which a machine is offered, in its local time: `22-8`, `22:30-8`, or `mon-fri 18-8, sat-sun`. A range that
- * passes midnight belongs to the day on which it begins.
+ * The hours in which a machine is offered, in its local time: `22-8`, `mon,wed,fri 8-12`, or `mon-fri 18-8, sat-sun`. A
+ * range that passes midnight belongs to the day on which it begins.
  */
 
 /** What `parseHours` accepts, for messages. */
 export const HOURS =
-  'always, or ranges of hours in local time, like 22-8 or 12:30-14, each optionally preceded by days, as in: mon-fri 18-8, sat-sun'
+  'always, or ranges of hours in local time, like 22-8 or 12:30-14, each optionally preceded by days, as in: mon,wed 8-12 or mon-fri 18-8, sat-sun'
 
 /** The keyword for no restriction. */
 const ALWAYS = 'always'
@@ -29,8 +29,26 @@ export interface HourRange {
 export function parseHours(text: string): HourRange[] | undefined {
   const clean = text.trim().toLowerCase()
   if (clean === '' || clean === ALWAYS) return []
-  const ranges = clean.split(',').map((part) => parseRange(part.trim()))
+  const ranges = spellOutDays(clean)
+    .split(',')
+    .map((part) => parseRange(part.trim()))
   return ranges.every((range) => range !== undefined) ? ranges : undefined
+}
+
+/**
+ * Gives each day of a list its hours: `mon,wed 8-12` becomes `mon 8-12, wed 8-12`. Schedules are stored in this form,
+ * which reads in only one way.
+ */
+export function spellOutDays(text: string): string {
+  const parts = text.split(',').map((part) => part.trim())
+  let isList = false
+  for (let index = parts.length - 2; index >= 0; index--) {
+    const [, hours] = /^[a-z-]+\s*(\d.*)$/i.exec(parts[index + 1]!) ?? []
+    if (hours === undefined || !/^[a-z-]+$/i.test(parts[index]!)) continue
+    parts[index] += ` ${hours}`
+    isList = true
+  }
+  return isList ? parts.join(', ') : text
 }
 
 function parseRange(text: string): HourRange | undefined {

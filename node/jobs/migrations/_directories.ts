@@ -9,7 +9,8 @@ export async function migrateDirectory(dataDir: string, network: string): Promis
   try {
     const { peer: self, sign } = loadOrCreateIdentity(join(dataDir, 'identity.key'))
     const wallMs = Date.UTC(2027, 0, 5)
-    await migrate({ dataDir, store, self, network, sign, verify: createVerify(), units: [], wallMs })
+    const earlier = { dataDir, isFirstStart: false, settings: { hours: '' } }
+    await migrate({ ...earlier, store, self, network, sign, verify: createVerify(), units: [], wallMs })
   } finally {
     await store.close()
   }

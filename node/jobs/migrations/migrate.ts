@@ -7,6 +7,7 @@ import type { Migration, Step } from './migration.ts'
 import { convertOutputs } from './outputs.ts'
 import { convertTokens } from './peers.ts'
 import { indexReceipts } from './receipts.ts'
+import { convertSchedules } from './schedules.ts'
 import { convertKeptResults, removeUnmarkedLogins } from './workloads-caches.ts'
 import { convertWorkloads } from './workloads.ts'
 
@@ -22,6 +23,7 @@ const MIGRATIONS: ReadonlyArray<{ version: number; steps: readonly Step[] }> = [
       completeTrail,
       convertTokens,
       convertWorkloads,
+      convertSchedules,
       convertKeptResults,
       wakeDeputies,
       removeUnmarkedLogins

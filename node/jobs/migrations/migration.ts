@@ -1,6 +1,7 @@
 /** What a step of a migration works with. */
 import type { Sign } from '../../../protocol/messages/envelope.ts'
 import type { UnitOffer } from '../../../protocol/messages/messages.ts'
+import type { Config } from '../../core/config/index.ts'
 import type { Section } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import type { Store } from '../../core/store/store.ts'
@@ -8,6 +9,10 @@ import type { VerifyOptions } from '../receipts/verify.ts'
 
 export interface Migration extends VerifyOptions {
   dataDir: string
+  /** Whether no node has run in this directory, so that its files were written for this release. */
+  isFirstStart: boolean
+  /** The settings that the starting node has already read. A step that converts one updates it here. */
+  settings: Pick<Config, 'hours'>
   store: Store
   sign: Sign
   /** This machine's units. */

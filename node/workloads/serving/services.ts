@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replicasDir } from '../../core/config/paths.ts'
 import { includedOf } from '../../files/archive/include/included.ts'
+import { spellOutDays } from '../../core/offering/hours.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -141,6 +142,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
     const { name } = plan
+    plan.warm &&= spellOutDays(plan.warm)
     if ((await this.folders()).includes(name)) this.damage.check(name)
     if (this.joined.all.some((joined) => joined.name === name)) {
       const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``

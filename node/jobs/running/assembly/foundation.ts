@@ -1,4 +1,5 @@
 /** Opens what all other parts of a node depend on: its store, identity key, event log and host capabilities. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
@@ -48,6 +49,7 @@ export async function openFoundation(
   recoverAll(inputConfig.dataDir)
   warnings.push(...resetDamagedFiles(inputConfig.dataDir))
   const keyFile = join(inputConfig.dataDir, 'identity.key')
+  const isFirstStart = !existsSync(keyFile)
   const identity = loadOrCreateIdentity(keyFile)
   updateLastGoodCopy(keyFile)
   const keyPermissionWarning = restrictKeyFile(keyFile)
@@ -98,7 +100,11 @@ export async function openFoundation(
   const verify = createVerify()
   const { dataDir, network } = config
   const units = host.resources?.units ?? []
-  await migrate({ dataDir, store, self, network, sign, verify, units, wallMs: startedAt }, onSlowStart)
+  await migrate(
+    { dataDir, isFirstStart, settings: inputConfig, store, self, network, sign, verify, units, wallMs: startedAt },
+    onSlowStart
+  )
+  config.hours = inputConfig.hours
   return {
     config,
     closedNetwork,
