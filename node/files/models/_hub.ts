@@ -45,6 +45,8 @@ export interface TestHub {
   trouble: Trouble | undefined
   /** Answers every request with this status. */
   status?: number
+  /** Has expired, so every request with it gets 401. */
+  deadToken?: string
   /** Signs the addresses of large files. Those with an earlier one are refused. */
   signature: number
   close(): void
@@ -83,6 +85,8 @@ export async function testHub(models: Record<string, TestModel>, port = 0): Prom
   const api = await listen((request, response) => {
     note(request)
     if (hub.status !== undefined) return void response.writeHead(hub.status).end()
+    if (hub.deadToken !== undefined && request.headers.authorization === `Bearer ${hub.deadToken}`)
+      return void response.writeHead(401).end()
     if (hub.busy !== undefined) {
       response.writeHead(429, hub.busy).end()
       hub.busy = undefined

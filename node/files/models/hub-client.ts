@@ -19,6 +19,8 @@ import { HubRequestError, ModelError, ModelErrorCode } from './errors.ts'
 export interface HubOptions extends Omit<WebOptions, 'chosen'> {
   /** The user's token. It is sent only to the hub, never to a host that the hub redirects to. */
   token?: () => string | undefined
+  /** Called with a token that has expired or was revoked. */
+  onRejected?: (token: string) => void
 }
 
 /** Close it after use. */
@@ -26,12 +28,20 @@ export class HubClient extends WebClient {
   /** The hub's URL, without a trailing slash. */
   readonly hub: string
   readonly #token: () => string | undefined
+  readonly #onRejected: (token: string) => void
+  #hasRejectedToken = false
 
-  constructor(hub: string, { token = () => undefined, ...options }: HubOptions = {}) {
+  constructor(hub: string, { token = () => undefined, onRejected = () => {}, ...options }: HubOptions = {}) {
     const { host } = new URL(hub)
     super(host, { ...options, chosen: host })
     this.hub = hub.replace(/\/+$/, '')
     this.#token = token
+    this.#onRejected = onRejected
+  }
+
+  /** Whether the hub has rejected the user's token, and no other has replaced it. */
+  get hasRejectedToken(): boolean {
+    return this.#hasRejectedToken && !this.hasToken
   }
 
   /** Whether requests are authenticated. */
@@ -46,6 +56,22 @@ export class HubClient extends WebClient {
 
   override async get(from: string | URL, request: WebRequest): Promise<WebResponse> {
     const token = new URL(from).origin === new URL(this.hub).origin ? this.#token() : undefined
+    const response = await this.#getWith(token, from, request)
+    if (token === undefined || response.status !== 401 || response.url.origin !== new URL(from).origin) return response
+    // The hub refuses a dead token even for public repositories. Only Hugging Face's client can renew one.
+    release(response.body)
+    const anonymous = await this.#getWith(undefined, from, request)
+    // A mirror may answer 401 to a good token that lacks access, as it does without one.
+    const isTokenAtFault =
+      anonymous.status < 400 || (errorCodeOf(anonymous) === 'GatedRepo' && errorCodeOf(response) !== 'GatedRepo')
+    if (isTokenAtFault) {
+      this.#hasRejectedToken = true
+      this.#onRejected(token)
+    }
+    return anonymous
+  }
+
+  async #getWith(token: string | undefined, from: string | URL, request: WebRequest): Promise<WebResponse> {
     return await super.get(from, {
       ...request,
       authorization: token && `Bearer ${token}`,
@@ -65,6 +91,10 @@ export class HubClient extends WebClient {
       return new WebSource(this, manifest, ({ path }) => this.fileUrl(pinned.repository, pinned.commit, path))
     throw new BlobError(BlobErrorCode.malformed, `'${manifest.hub}' is not a valid model hub repository and commit`)
   }
+}
+
+function errorCodeOf({ body }: WebResponse): unknown {
+  return body.headers['x-error-code']
 }
 
 const MAX_RESPONSE_BYTES = 32 * 1024 * 1024
@@ -125,7 +155,7 @@ export class Repository {
       const response = await this.#client.get(url, { signal: this.#signal })
       try {
         if (response.status === 200) return await read(response)
-        throw this.#errorForStatus(response.status, response.body.headers['x-error-code'])
+        throw this.#errorForStatus(response.status, errorCodeOf(response))
       } finally {
         release(response.body)
       }
@@ -153,11 +183,17 @@ export class Repository {
    * @param reason the message text that precedes the repository's URL
    */
   #noAccessError(reason: string, code?: string): ModelError {
-    const fix = this.hasToken
-      ? 'your token has no access to it'
-      : "log in with `hf auth login` or set HF_TOKEN. This machine then sends the model's files to the providers; they never receive your token"
     const repositoryUrl = `${this.#client.hub}/${this.#name}`
-    return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${reason} ${repositoryUrl}; ${fix}`, { cause: code })
+    const message = `${this.wanted} ${reason} ${repositoryUrl}; ${this.#loginAdvice}`
+    return new ModelError(ModelErrorCode.unknown, message, { cause: code })
+  }
+
+  get #loginAdvice(): string {
+    const renew = 'run `hf auth login` again, or set a new HF_TOKEN'
+    if (this.#client.hasRejectedToken) return `your token has expired or was revoked: ${renew}`
+    return this.hasToken
+      ? `your token has no access to it. If it has expired, ${renew}`
+      : "log in with `hf auth login` or set HF_TOKEN. This machine then sends the model's files to the providers; they never receive your token"
   }
 
   #errorForStatus(status: number, code: unknown): ModelError {

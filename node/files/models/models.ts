@@ -190,6 +190,10 @@ export class Models {
       new HubClient(hub, {
         ...asModelError(() => hubOptions(this.#env)),
         token: () => this.tokens.get(hub),
+        onRejected: (token) => {
+          // A command may have sent a new token meanwhile.
+          if (this.tokens.get(hub) === token) this.tokens.delete(hub)
+        },
         onWait: this.#onWait
       })
     this.#clients.set(hub, client)
