@@ -3,7 +3,7 @@ import type { DatasetRules } from './dataset-rules.ts'
 import type { SecretRules } from './secrets/guard.ts'
 
 export const NO_DATASET_RULES: DatasetRules = {
-  settingFor: () => '',
+  rulesToStore: () => ({ setting: '' }),
   check: async () => ({ restrictedBy: [] }),
   admit: async () => [],
   apply: async () => []

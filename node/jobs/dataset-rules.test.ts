@@ -65,9 +65,9 @@ test('a workload inherits the rule of a dataset by its name, its path, an image 
 
 test('a workload without --only keeps the current setting', (t) => {
   const { guard } = open({})
-  t.is(guard.settingFor({}), 'mine')
-  t.is(guard.settingFor({ only: 'anna' }), '')
-  t.throws(() => guard.settingFor({ only: 'typo' }))
+  t.deepEqual(guard.rulesToStore({}), { setting: 'mine' })
+  t.is(guard.rulesToStore({ only: 'anna' }).setting, '')
+  t.throws(() => guard.rulesToStore({ only: 'typo' }))
 })
 
 test('a restricted file is sent only into a job whose present and possible providers may have it', async (t) => {

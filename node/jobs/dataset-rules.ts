@@ -25,10 +25,10 @@ export interface WiderJob {
 
 export interface DatasetRules {
   /**
-   * The node's default `only` rule, which a new workload must store. Empty if the workload has its own rule.
+   * What a new workload must store: its own rule, or else the node's default one.
    * @throws PeopleError for an unknown name
    */
-  settingFor(job: PlannedJob): string
+  rulesToStore(job: PlannedJob): { only?: string; setting: string }
   /**
    * Returns the restrictions that will apply to a workload's jobs.
    * @throws PeopleError with the code `badRule` if no machine meets the rules

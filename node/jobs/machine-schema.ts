@@ -133,6 +133,7 @@ const QueueJobSchema = z.object({
     .describe(
       'only in a private network, if the user agreed; for a restricted job, only on a machine where it runs or waits'
     ),
+  member: z.string().optional().describe('in a managed network, the member whose job it is, if this node may know'),
   hosted: z
     .object({
       ...all(z.string(), 'job', 'requester'),

@@ -302,6 +302,8 @@ export interface SwarmNode {
   readonly limit: MonthlyLimit
   /** This node's own machines, its friends' and those of its private network. */
   readonly machines: {
+    /** @throws NodeError unless the name or peer ID fits exactly one machine */
+    find: (text: string) => Promise<MachineView>
     list: (waitMs?: number) => Promise<MachineView[]>
     queue: () => Promise<NetworkQueue>
     forget: (peer: PeerId) => Promise<void>
@@ -326,6 +328,10 @@ export interface SwarmNode {
     | 'only'
     | 'defaultRule'
     | 'checkRule'
+    | 'storedRule'
+    | 'known'
+    | 'findVerified'
+    | 'memberOf'
     | 'relationOf'
     | 'contacts'
     | 'parties'

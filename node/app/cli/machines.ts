@@ -9,35 +9,21 @@ import { printFields, printTable } from '../format/table.ts'
 import { responseJson } from '../http/client.ts'
 import { type Output, printJson, type Sink } from '../terminal/output.ts'
 
-/** The length of the peer ID suffix that `shortPeer` shows. */
-const PEER_ID_SUFFIX_CHARS = 8
-
 export async function showMachines(invocation: Invocation<{ forget?: true }>): Promise<void> {
   const { args, flags, output, env } = invocation
   const [nameOrId] = args
   if (flags.forget === true && nameOrId === undefined)
     throw new UsageError('--forget needs a machine: swarm machines NAME --forget')
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const { machines } = await responseJson(client.machines.$get())
-  if (nameOrId === undefined) return output.json ? printJson(output, { machines }) : printList(output, machines)
-  const machine = findMachine(machines, nameOrId)
+  if (nameOrId === undefined) {
+    const { machines } = await responseJson(client.machines.$get())
+    return output.json ? printJson(output, { machines }) : printList(output, machines)
+  }
+  const machine = await responseJson(client.machines[':peer'].$get({ param: { peer: nameOrId } }))
   if (flags.forget !== true) return output.json ? printJson(output, machine) : printMachine(output, machine)
   const result = await responseJson(client.machines[':peer'].$delete({ param: { peer: machine.peer } }))
   if (output.json) return printJson(output, result)
   output.err.line(`${text.machineName(machine)} is no longer listed; it returns when it is seen again`)
-}
-
-/** A peer ID match takes precedence over a name, which any machine can claim. */
-function findMachine(machines: readonly MachineView[], nameOrId: string): MachineView {
-  const idSuffix = nameOrId.replace(/^…/, '')
-  const byId = machines.filter(({ peer }) => idSuffix.length >= PEER_ID_SUFFIX_CHARS && peer.endsWith(idSuffix))
-  const byName = machines.filter(({ name }) => text.peerText(name).toLowerCase() === nameOrId.toLowerCase())
-  const found = byId.length > 0 ? byId : byName
-  const [machine] = found
-  if (machine === undefined) throw new UsageError(`no machine is named ${nameOrId}; \`swarm machines\` lists them`)
-  if (found.length === 1) return machine
-  const choices = found.map((one) => `${one.peer} (${text.ownerText(one)}, ${text.stateText(one)})`)
-  throw new UsageError(`several machines are named ${nameOrId}; use a peer ID: ${choices.join(', ')}`)
 }
 
 function printList({ out, err }: Output, machines: readonly MachineView[]): void {

@@ -81,7 +81,7 @@ function addJobGroup(program: Command): void {
   )
   add('machines', "list your machines, your friends' and those of your private network")
     .runs(() => import('./machines.ts'), 'showMachines')
-    .argument('[machine]', 'name or peer ID: show this machine in detail')
+    .argument('[machine]', "its name, its owner's name or its peer ID: show this machine in detail")
     .option('--forget', 'remove this offline machine from the list until it is seen again')
   addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)
     .runs(() => import('./providers.ts'), 'showProviders')
@@ -249,14 +249,10 @@ function addProviderCommands(program: Command): void {
     .optionsGroup('Access:')
     .option(
       '--allow <PEERS>',
-      'accept jobs from: me (nobody else), friends, everyone, or peer IDs and member:NAME, which are added to the current list',
+      'accept jobs from: me (nobody else), friends, everyone, or names and peer IDs, which are added to the current list',
       collectRepeated
     )
-    .option(
-      '--disallow <PEERS>',
-      'stop accepting jobs from: friends, everyone, peer IDs or member:NAME',
-      collectRepeated
-    )
+    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, names or peer IDs', collectRepeated)
     .option('--offer', 'offer this machine to the network')
     .option('--no-offer', 'stop offering this machine; running jobs continue')
     .option(
@@ -317,7 +313,7 @@ function addDataCommands(program: Command): void {
     .argument('<path>', 'file or directory')
     .option(
       '--only <who>',
-      "providers that may get it and results derived from it: mine, friends, friends' names, member:NAME, or attested",
+      'providers that may get it and results derived from it: mine, friends, names like anna,ben, or attested',
       rejectRepeatedList('--only', only.isAsStrict)
     )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')

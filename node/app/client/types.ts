@@ -38,7 +38,7 @@ export interface JobFields {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone, which shows strangers your paths (default: see `swarm only`) */
+  /** providers that may see the job: mine, friends, names of friends or members like anna,ben, attested, or anyone, which shows strangers your paths (default: see `swarm only`) */
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
@@ -2287,6 +2287,82 @@ export interface Operations {
       }>
     }
   }
+  /** Get one of them by its peer ID, its name or its owner's name */
+  'GET /v1/machines/:peer': {
+    answer: {
+      name: string
+      version: string
+      /** its GPUs, or its CPU */
+      units: Array<{
+        /** such as `rtx4090`, or `cpu` */
+        model: string
+        memoryGb: number
+        /** whether its owner only claims to have it */
+        claimed: boolean
+      }>
+      /** absent if it is offline, or does not share its use */
+      use?:
+        | {
+            /** how many of the units run jobs of Swarm */
+            busy: number
+            /** the mean of the busy units */
+            utilisationPct?: number | undefined
+          }
+        | undefined
+      /** why it offers you nothing, such as `paused`, `disk-full` or `not-allowed` */
+      notOffered?: string | undefined
+      /** such as `gpu-hot`, `disk-low` or `outdated` */
+      warnings: Array<string>
+      /** what you would pay for a unit */
+      price?:
+        | {
+            microPerHour: number
+            /** absent for credits */
+            currency?: string | undefined
+          }
+        | undefined
+      /** it sends no report, so it may charge you less, or refuse your jobs */
+      isFromAdvert?: true | undefined
+      /** it belongs to a pool or to CI, or runs for a set time */
+      isTemporary?: true | undefined
+      /** whether it joined with a token; absent if it has not said so */
+      hasToken?: boolean | undefined
+      /** only from a machine that counts this node as its owner's */
+      details?:
+        | {
+            /** why it offers nothing, as its `swarm status` says */
+            notOffered?: string | undefined
+            warnings: Array<string>
+            /** the jobs that run there */
+            jobs: Array<{
+              job: string
+              name: string
+              requester: string
+              units: number
+            }>
+            month: string
+            /** unit time that others have used in this month */
+            providedMs: number
+            earned: Array<{
+              currency: string
+              micro: number
+            }>
+          }
+        | undefined
+      peer: string
+      relation: 'self' | 'mine' | 'friend' | 'member'
+      /** the friend who owns it */
+      friend?: string | undefined
+      /** in a managed network, its person as `member:NAME` */
+      member?: string | undefined
+      /** the image that it has proved with a TPM quote */
+      attestedImage?: string | undefined
+      /** if not, the other fields are those of the last contact */
+      isOnline: boolean
+      /** absent if there was none */
+      lastContactAt?: number | undefined
+    }
+  }
   /** Remove an offline member from that list until it is seen again */
   'DELETE /v1/machines/:peer': {
     answer: {
@@ -2329,6 +2405,8 @@ export interface Operations {
           | undefined
         /** only in a private network, if the user agreed; for a restricted job, only on a machine where it runs or waits */
         user?: string | undefined
+        /** in a managed network, the member whose job it is, if this node may know */
+        member?: string | undefined
         /** only for jobs that run or wait on this machine */
         hosted?:
           | {
@@ -2738,6 +2816,15 @@ export interface Operations {
       friendsProviders?: Record<string, string> | undefined
     }
   }
+  /** Get the machines of a friend or member */
+  'GET /v1/people/names/:who': {
+    params: { who: string }
+    answer: {
+      /** member:NAME, a friend's name, or else a peer ID */
+      name: string
+      peers: Array<string>
+    }
+  }
   /** Create an invitation for one of a friend's machines */
   'POST /v1/people/invitations': {
     body: {
@@ -2798,7 +2885,7 @@ export interface Operations {
       }>
     }
   }
-  /** Mark a peer ID or a friend's current machines as your own */
+  /** Mark a peer ID or a person's current machines as your own */
   'PUT /v1/people/own/:who': {
     params: { who: string }
     answer: {

@@ -26,7 +26,8 @@ export function shortUserText(job: QueueJob): string {
 }
 
 /** A verified name goes before the one that the user chose, because an owner bans by it. */
-function nameOf({ user, hosted }: QueueJob): string {
+function nameOf({ user, member, hosted }: QueueJob): string {
+  if (member !== undefined) return member
   if (hosted === undefined) return user ?? ''
   return (hosted.isVerified ? hosted.user : user || hosted.user) ?? shortPeer(hosted.requester)
 }
@@ -44,14 +45,30 @@ export interface UserTotal extends Record<QueueJob['state'], { jobs: number; gpu
 
 /** Who holds the most GPUs comes first. */
 export function userTotals({ jobs }: NetworkQueue): UserTotal[] {
-  const totals = Array.from(Map.groupBy(jobs, userText), ([user, rows]) => {
-    const totalOf = (state: QueueJob['state']): UserTotal['running'] => {
-      const some = rows.filter((row) => row.state === state)
-      return { jobs: some.length, gpus: some.reduce((sum, { gpus }) => sum + gpus, 0) }
+  const totals = Array.from(
+    Map.groupBy(jobs, (job) => personText(job, jobs)),
+    ([user, rows]) => {
+      const totalOf = (state: QueueJob['state']): UserTotal['running'] => {
+        const some = rows.filter((row) => row.state === state)
+        return { jobs: some.length, gpus: some.reduce((sum, { gpus }) => sum + gpus, 0) }
+      }
+      return { user, running: totalOf('running'), waiting: totalOf('waiting') }
     }
-    return { user, running: totalOf('running'), waiting: totalOf('waiting') }
-  })
+  )
   return totals.sort((a, b) => b.running.gpus - a.running.gpus || a.user.localeCompare(b.user))
+}
+
+/**
+ * This node knows a person better where it submitted or hosts her job. Her other rows have the same member, or else the
+ * same shown name.
+ */
+function personText(job: QueueJob, jobs: readonly QueueJob[]): string {
+  const isKnownHere = ({ own, hosted }: QueueJob): boolean => own !== undefined || hosted !== undefined
+  if (job.member !== undefined)
+    return jobs.some(({ own, member }) => own !== undefined && member === job.member) ? 'you' : userText(job)
+  if (isKnownHere(job) || job.user === undefined) return userText(job)
+  const [name, another] = new Set(jobs.filter((each) => isKnownHere(each) && each.user === job.user).map(userText))
+  return name !== undefined && another === undefined ? name : userText(job)
 }
 
 /** `2 jobs, 5 GPUs`, or empty. */

@@ -321,7 +321,11 @@ export function createNodeDouble(): NodeDouble {
       own: [],
       setOwn: () => {},
       only: '',
-      checkRule: () => {},
+      checkRule: (text) => text,
+      storedRule: (text) => text,
+      known: [],
+      findVerified: (name) => ({ name, peers: [OTHER] }),
+      memberOf: () => undefined,
       defaultRule: undefined,
       relationOf: () => 'stranger',
       contacts: { mine: [], friends: {}, banned: [] },
@@ -423,7 +427,20 @@ export function createNodeDouble(): NodeDouble {
         node.state.sets = node.state.sets.filter((set) => set.name !== name)
       }
     },
-    machines: { list: async () => [], queue: async () => ({ at: 1, machines: [], jobs: [] }), forget: async () => {} },
+    machines: {
+      list: async () => [],
+      find: async () => ({
+        peer: OTHER,
+        relation: 'member',
+        isOnline: false,
+        name: 'tower',
+        version: '',
+        units: [],
+        warnings: []
+      }),
+      queue: async () => ({ at: 1, machines: [], jobs: [] }),
+      forget: async () => {}
+    },
     bills: {
       statement: async (name, month = '2026-12') => statementOf({ month, issuer: node.peer, name, peers: [] }, []),
       statements: async (month = '2026-12') => ({ month, statements: [] }),

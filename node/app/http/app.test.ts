@@ -325,7 +325,7 @@ test('stop, confirm and wait reach the node', async (t) => {
 test('a change of provider settings with unknown fields or malformed peer ids is refused', async (t) => {
   const { node, send } = setUp()
   t.is((await send('PATCH', '/v1/provider', { units: [] })).status, 400)
-  t.is((await send('PATCH', '/v1/provider', { allow: ['bob'] })).status, 400)
+  t.is((await send('PATCH', '/v1/provider', { allow: ['12D3KooW…'] })).status, 400)
   t.is((await send('PATCH', '/v1/provider', { allow: ['*'], priceMicroPerGpuHour: 5 })).status, 200)
   t.deepEqual(node.calls, [['setProvider', { allow: ['*'], priceMicroPerGpuHour: 5 }]])
 })

@@ -48,7 +48,7 @@ import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
-import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
+import { MachineSchema, MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import { HostedDeputiesSchema, RemovedDeputiesSchema } from '../../deputies/host/schema.ts'
 import * as deputy from '../../deputies/own/schema.ts'
@@ -83,6 +83,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/machines': ["List your machines, your friends' and those of your private network", MachinesSchema],
+    'GET /v1/machines/:peer': ["Get one of them by its peer ID, its name or its owner's name", MachineSchema],
     'DELETE /v1/machines/:peer': [
       'Remove an offline member from that list until it is seen again',
       acknowledgement('forgotten')
@@ -160,6 +161,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'GET /v1/people': ['List friends (who can run jobs here), bans and unused invitations', PeopleSchema],
+    'GET /v1/people/names/:who': ['Get the machines of a friend or member', people.PersonSchema],
     'POST /v1/people/invitations': [
       "Create an invitation for one of a friend's machines",
       z.object({ invitation: z.string() }),
@@ -181,7 +183,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'List the other machines that you have [marked as your own](../guides/privacy.md#mark-your-own-machines)',
       people.OwnMachinesSchema
     ],
-    'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
+    'PUT /v1/people/own/:who': ["Mark a peer ID or a person's current machines as your own", people.OwnMachinesSchema],
     'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
     'GET /v1/privacy': [
       'Get the setting `only`: [the providers that may see your jobs](../guides/privacy.md). It is empty until you choose, and the default applies',

@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import { withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
-import { isWithin } from '../../core/text/only.ts'
+import { isWithin, keptWithin } from '../../core/text/only.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
 import { effectiveOnly } from '../connection/only-setting.ts'
 import { UsageError } from '../command/errors.ts'
@@ -14,7 +14,7 @@ import type { Session } from './session.ts'
 export const PrivacyShape = {
   ...fileShape(
     withDescriptions({
-      only: "providers that may see it: mine, friends, friends' names, or attested. It cannot widen the user's setting"
+      only: "providers that may see it: mine, friends, names of friends and members, or attested. It cannot widen the user's setting"
     })
   ),
   forget: z.boolean().optional().describe('whether providers must delete its data and logs afterwards (default: false)')
@@ -35,5 +35,5 @@ export async function agentOnly(session: Session, only: string | undefined): Pro
     )
   // Drop `anyone`, which parses to undefined. It would silence the warning that strangers may see the job, and only the
   // user may accept that.
-  return rule && only
+  return rule && keptWithin(only, setting)
 }

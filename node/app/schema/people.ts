@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { only } from '../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../jobs/fields/schema.ts'
-import { FRIEND_NAME } from '../../jobs/people/people.ts'
+import { FRIEND_NAME } from '../../core/text/only.ts'
 import { AbsolutePath } from './common.ts'
 import { Count } from '../../core/schema.ts'
 
@@ -15,6 +15,11 @@ export const FriendJoinSchema = z.object({ invitation: z.string().max(16_384), n
 export const WhoParam = z.object({ who: FriendOrPeerId })
 /** With `endJobs`, the banned user's jobs on this machine are asked to stop too. */
 export const BanSchema = z.object({ who: FriendOrPeerId, endJobs: z.boolean().default(false) })
+
+export const PersonSchema = z.object({
+  name: z.string().describe("member:NAME, a friend's name, or else a peer ID"),
+  peers: z.array(z.string())
+})
 
 export const OwnMachinesSchema = z.object({
   machines: z.array(z.object({ peer: z.string(), friend: z.string().optional() }))

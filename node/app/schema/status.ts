@@ -3,8 +3,8 @@ import * as z from 'zod'
 import { MAX_LIST_BYTES } from '../../../protocol/network/file-exclusions.ts'
 import { IMAGES, parseImages } from '../../core/offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../../core/offering/power-limit.ts'
-import { ALLOWED, allowedEntry } from '../../core/offering/allowed.ts'
 import { HOURS, parseHours, spellOutDays } from '../../core/offering/hours.ts'
+import { ALLOWED, allowedEntry, isPersonName } from '../../core/offering/allowed.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
 import { all, Count } from '../../core/schema.ts'
 import { parseAmount } from '../../core/text/money.ts'
@@ -12,7 +12,9 @@ import { parseAmount } from '../../core/text/money.ts'
 /** The signed network file in base64, the format in which maintainers exchange it. */
 export const PackedFileSchema = z.object({ file: z.base64().max(2 * MAX_LIST_BYTES) })
 
-const AllowEntry = z.string().refine((entry) => allowedEntry(entry) === entry, `must be one of: ${ALLOWED}`)
+const AllowEntry = z
+  .string()
+  .refine((entry) => allowedEntry(entry) === entry || isPersonName(entry), `must be one of: ${ALLOWED}`)
 
 /**
  * The settings that `swarm provider set` can change. Omitted fields are unchanged. With `save`, the change persists

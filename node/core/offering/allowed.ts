@@ -2,7 +2,7 @@
  * The `allow` setting, which controls whose jobs may run on a machine: one keyword (`me`, `friends` or `*`), plus peer
  * IDs for individual nodes and `member:NAME` for people. The node's own jobs are always allowed.
  */
-import { isMemberEntry, MEMBER_PREFIX, nameKey } from '../text/only.ts'
+import { FRIEND_NAME, isMemberEntry, MEMBER_PREFIX, nameKey } from '../text/only.ts'
 import { PEER_ID } from '../text/peer-id.ts'
 import { pastedValue } from '../text/pasted.ts'
 
@@ -26,6 +26,16 @@ export function allowedEntry(pasted: string): string | undefined {
   if (isMemberEntry(key)) return key === MEMBER_PREFIX ? undefined : key
   const normalized = input === 'everyone' ? EVERYBODY : input
   return isKeyword(normalized) || PEER_ID.test(normalized) ? normalized : undefined
+}
+
+/** Whether a word of `--allow` can only be a person's name, which a running node must look up. */
+export function isPersonName(word: string): boolean {
+  return allowedEntry(word) === undefined && FRIEND_NAME.test(word)
+}
+
+/** A member's entry follows her to later machines. The list has no such entry for a friend. */
+export function entriesOfPerson({ name, peers }: { name: string; peers: readonly string[] }): readonly string[] {
+  return isMemberEntry(name) ? [name] : peers
 }
 
 /** The effective allowlist: the owner's entries plus the node itself. Used at startup and after each change. */

@@ -2,6 +2,7 @@
  * The syntax of `--only`, which restricts the providers that may run a job. Its value is called a rule. Jobs, the
  * `only` setting and datasets can each have one.
  */
+import { ATTESTED } from '../../../protocol/contacts.ts'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { commaList } from './comma-list.ts'
 import { PEER_ID } from './peer-id.ts'
@@ -24,8 +25,22 @@ export function defaultOnly(network: string, isPrivate: boolean): string {
   return isPrivate || network === OPEN_NETWORK ? ANYONE : 'friends'
 }
 
-/** `member:NAME` names a member of a managed network, also in `--allow` and bans. A friend's name has no colon. */
+/** A friend's name, in any script. A member's has the same form. */
+export const FRIEND_NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
+
+/**
+ * Stored rules, `--allow` lists and bans name a member of a managed network as `member:NAME`, and a friend by her name
+ * alone, which has no colon. Users may leave the prefix out, and the node adds it.
+ */
 export const MEMBER_PREFIX = 'member:'
+
+/** Keeps a typed name from meaning a member. The node takes it off again. */
+export const FRIEND_PREFIX = 'friend:'
+
+/** The NAME of `member:NAME` or `member:NAME@NETWORK`. */
+export function bareName(entry: string): string {
+  return isMemberEntry(entry) ? entry.slice(MEMBER_PREFIX.length).replace(/@.*/, '') : entry
+}
 
 /** @param entry normalized by `nameKey` */
 export function isMemberEntry(entry: string): boolean {
@@ -36,7 +51,7 @@ export function isMemberEntry(entry: string): boolean {
 export const ONLY_KEYWORDS: readonly string[] = ['mine', 'friends', ANYONE]
 
 /** Describes the accepted values in error messages. */
-export const ONLY = "mine, friends, attested, anyone, or friends' names, member:NAME and peer IDs separated by commas"
+export const ONLY = 'mine, friends, attested, anyone, or names of friends and members and peer IDs, separated by commas'
 
 /** Comma-separated entries. The node checks that each one is a keyword, a friend, a member or a peer ID. */
 export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/
@@ -60,8 +75,26 @@ export function stricterOf(first: string, second: string): string | undefined {
   return isWithin(second, first) ? second : undefined
 }
 
+/**
+ * `isWithin` takes every name for a friend's. So where a typed rule is within `limit` only because that allows friends,
+ * its names must not come to mean members.
+ */
+export function keptWithin(rule: string, limit: string): string {
+  const allowed = wordsOf(limit)
+  if (allowed.join() === ANYONE) return rule
+  const isName = (word: string): boolean =>
+    !PEER_ID.test(word) && !/[:@]/.test(word) && ![...ONLY_KEYWORDS, ATTESTED, ...allowed].includes(nameKey(word))
+  const words = commaList(rule)
+  return words.some(isName) ? words.map((word) => (isName(word) ? FRIEND_PREFIX + word : word)).join(',') : rule
+}
+
+/** Undoes `keptWithin`. */
+export function withoutFriendPrefix(word: string): string {
+  return word.startsWith(FRIEND_PREFIX) ? word.slice(FRIEND_PREFIX.length) : word
+}
+
 function wordsOf(rule: string): string[] {
-  return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : nameKey(word)))
+  return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : nameKey(withoutFriendPrefix(word))))
 }
 
 /** Normalizes a name, so that matching ignores case and Unicode form. */

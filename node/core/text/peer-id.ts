@@ -7,3 +7,6 @@ export const PEER_ID =
 
 /** Tables show this many of the last characters of a peer ID, and commands accept them in its place. */
 export const SHOWN_ID_CHARS = 8
+
+/** The name that is shown beside a peer ID. */
+export const MACHINE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/

@@ -5,7 +5,8 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { dataHostsFor } from '../../core/offering/data-hosts.ts'
-import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
+import { MEMBER_PREFIX } from '../../core/text/only.ts'
+import { machinesNamed, personsIn } from '../../jobs/people/names.ts'
 import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -106,11 +107,11 @@ export class DeputyHost {
    * @throws DeputyError
    */
   async remove(who: string): Promise<HostedDeputyView[]> {
-    const found = (await this.list()).deputies.filter(
-      ({ user, name }) =>
-        [nameKey(who), MEMBER_PREFIX + nameKey(who)].includes(nameKey(name)) ||
-        (who.length >= SHOWN_ID_CHARS && user.endsWith(who))
-    )
+    const deputies = (await this.list()).deputies.map((deputy) => ({ peer: deputy.user, deputy }))
+    const persons = personsIn(this.#options.node.people.contacts)
+    // This deletes results, so a friend's name does not go before a member's.
+    const named = [who, MEMBER_PREFIX + who].flatMap((text) => machinesNamed(text, deputies, persons))
+    const found = [...new Set(named)].map(({ deputy }) => deputy)
     if (found.length === 0)
       throw new DeputyError(
         DeputyErrorCode.unknown,

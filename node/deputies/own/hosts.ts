@@ -1,13 +1,12 @@
 /** Finds the machines that would host this user's deputy. */
 import type { MachineView } from '../../jobs/machine-schema.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { nameKey } from '../../core/text/only.ts'
-import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
+import { machinesNamed, severalMachinesText } from '../../jobs/people/names.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import { askHost } from './host-request.ts'
 import type { Host, HostOffer } from './schema.ts'
 
-type Node = Pick<SwarmNode, 'machines' | 'peerServices'>
+type Node = Pick<SwarmNode, 'machines' | 'people' | 'peerServices'>
 
 const LIST_TIMEOUT_MS = 6000
 const OFFER_TIMEOUT_MS = 20_000
@@ -40,26 +39,15 @@ export async function askOffer(node: Node, { peer, name }: Host, waitMs = OFFER_
  * @throws DeputyError
  */
 export async function findHost(node: Node, text: string): Promise<Host> {
-  const isMeant = ({ peer, name, friend, member }: MachineView): boolean =>
-    (text.length >= SHOWN_ID_CHARS && peer.endsWith(text.replace(/^…/, ''))) ||
-    [name, friend, member].some((each) => each !== undefined && nameKey(each) === nameKey(text))
-  const [found, ...others] = (await otherMachines(node)).filter(isMeant)
+  const machines = machinesNamed(text, await otherMachines(node), node.people.known)
+  const [found] = machines
   if (found === undefined)
     throw new DeputyError(
       DeputyErrorCode.unknown,
       `no other machine of yours, a friend or a member is called ${text}; \`swarm deputy hosts\` lists them`
     )
-  // A machine chooses its own name, so a second one could be an impostor.
-  if (others.length > 0)
-    throw new DeputyError(
-      DeputyErrorCode.refused,
-      `${text} fits several machines; choose one by its peer ID: ${[found, ...others].map(describeMachine).join(', ')}`
-    )
+  if (machines.length > 1) throw new DeputyError(DeputyErrorCode.refused, severalMachinesText(text, machines))
   return { peer: found.peer, name: found.name || text }
-}
-
-function describeMachine({ peer, name, friend, member }: MachineView): string {
-  return `${peer} (${[name, friend ?? member].filter(Boolean).join(' of ')})`
 }
 
 async function otherMachines({ machines }: Node, waitMs?: number): Promise<MachineView[]> {

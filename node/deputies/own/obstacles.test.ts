@@ -33,7 +33,7 @@ function nodeWith({
   hasLimit = true
 }: World): Node {
   return {
-    people: { only, contacts: { ...CONTACTS, banned } },
+    people: { only, storedRule: (text: string) => text, contacts: { ...CONTACTS, banned } },
     providers: async () => ({
       providers: providers.map((each) =>
         typeof each === 'object' ? each : { peer: each, self: each === 'self', advert: {} }

@@ -30,7 +30,7 @@ export function findRefusal(
   const { host, terms } = deputy
   const { notify = [] } = job
   const setting = people.defaultRule ?? parseRule(people.only || ANYONE, `the setting only=${people.only}`)
-  const excluding = [parseRule(job.only ?? ANYONE), setting].find(
+  const excluding = [parseRule(people.storedRule(job.only ?? ANYONE)), setting].find(
     (rule) => rule !== undefined && !isInAudience(people.contacts, [rule], host.peer)
   )
   if (excluding !== undefined) return `${excluding.label} does not allow ${host.name}`
@@ -47,7 +47,8 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
   const { needs } = job
   if (needs.forget === true) return "your deputy's host would keep a copy despite --forget"
   const { only: setting, defaultRule, contacts } = node.people
-  const rule = job.only === undefined ? (defaultRule ?? parseRule(setting || ANYONE)) : parseRule(job.only)
+  const rule =
+    job.only === undefined ? (defaultRule ?? parseRule(setting || ANYONE)) : parseRule(node.people.storedRule(job.only))
   const rules: AudienceRule[] = rule === undefined ? [] : [rule]
   const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
   const allowed = providers.filter(({ peer, poolOf }) => isInAudience(contacts, rules, poolOf ?? peer))

@@ -51,6 +51,7 @@ function setUp(t: ExecutionContext) {
     isOnline: true
   }))
   const node = {
+    people: { known: [] },
     machines: { list: async () => machines },
     peerServices: { open },
     facilities: { p2p: { outdated: new Map() } },

@@ -131,7 +131,7 @@ export const MACHINE_FIELDS = {
 export const PROGRAM_FIELDS = {
   only: field(
     kinds.only,
-    "providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone, which shows strangers your paths (default: see `swarm only`)",
+    'providers that may see the job: mine, friends, names of friends or members like anna,ben, attested, or anyone, which shows strangers your paths (default: see `swarm only`)',
     { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
   withinSetting: field(booleanFlag, 'apply your `swarm only` rule as well; by default, --only replaces it', {

@@ -1,7 +1,7 @@
 /** `swarm provider end`: finds the job on this machine that the owner means by an ID or a name from the queue. */
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
+import type { Meaning } from '../people/names.ts'
 
 export interface HostedJob {
   job: JobId
@@ -9,25 +9,26 @@ export interface HostedJob {
   state: 'running' | 'queued'
   /** The name of a job that this node submitted. */
   ownName?: string | undefined
-  /** The name that the owner or an admin gave its user. */
-  user: string
+  /** The machine that the requester works for, if it is a deputy. Otherwise the requester. */
+  user: PeerId
 }
 
 const MAX_CHOICES = 5
 
 /**
  * Anybody can claim any name, so such a name never selects a job. It only leads to the command that does.
- * @param claimants the peers that call themselves `text`
+ * @param meaning whom `text` names
  * @throws NodeError with the code `jobUnknown`
  */
-export function findHostedJob(text: string, jobs: readonly HostedJob[], claimants: readonly PeerId[]): HostedJob {
+export function findHostedJob(text: string, jobs: readonly HostedJob[], meaning: Meaning | undefined): HostedJob {
   const exact = jobs.find(({ job }) => job === text)
   if (exact !== undefined) return exact
-  const userNames = [nameKey(text), MEMBER_PREFIX + nameKey(text)]
-  const isVerified = ({ job, requester, ownName, user }: HostedJob): boolean =>
-    job.startsWith(text) || ownName === text || requester === text || userNames.includes(nameKey(user))
+  const isOfUser = ({ requester, user }: HostedJob): boolean =>
+    meaning?.peers.some((peer) => peer === requester || peer === user) === true
+  const isNamed = ({ job, ownName }: HostedJob): boolean => job.startsWith(text) || ownName === text
+  const isVerified = (job: HostedJob): boolean => isNamed(job) || meaning?.by === 'id' || meaning?.by === 'person'
   const matches = jobs
-    .filter((each) => isVerified(each) || claimants.includes(each.requester))
+    .filter((each) => isNamed(each) || isOfUser(each))
     .filter(({ job }, index, all) => all.findIndex((each) => each.job === job) === index)
   const [first] = matches
   if (first === undefined)

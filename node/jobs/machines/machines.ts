@@ -7,6 +7,7 @@ import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import type { P2p, PeerView } from '../../network/p2p/p2p.ts'
 import type { MemberNames } from '../people/member-names.ts'
+import { machinesNamed, severalMachinesText } from '../people/names.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnTokens } from '../tokens/own-tokens.ts'
 import { Adverts } from './adverts.ts'
@@ -46,7 +47,7 @@ export interface MachinesOptions {
   /** In a managed network: whether a peer is neither a member nor a provider for this node. */
   isBystander: (peer: PeerId) => boolean
   version: string
-  people: Pick<PeopleNode, 'contacts' | 'owners' | 'friendWith'>
+  people: Pick<PeopleNode, 'contacts' | 'known' | 'owners' | 'friendWith'>
   ownTokens: Pick<OwnTokens, 'machines' | 'find'>
   members: Pick<MemberNames, 'all'>
   p2p: Pick<P2p, 'self' | 'peers' | 'lookup'>
@@ -90,20 +91,31 @@ export class Machines {
     const { p2p, ownReport, now } = this.#options
     await settleWithin(waitMs, this.#refresh(ttlMs))
     const connected = this.#connected()
-    const { attested = {} } = this.#options.people.contacts
+    const { attested = {}, members = {} } = this.#options.people.contacts
     const others = [...this.#relations(connected)].map(([peer, relation]) => ({
       ...this.#view(peer, relation, connected.has(peer)),
-      ...omitUndefined({ attestedImage: attested[peer] })
+      ...omitUndefined({ attestedImage: attested[peer], member: members[peer] })
     }))
     const order: Relation[] = ['mine', 'friend', 'member']
     const report = this.#takeQueue(p2p.self, await ownReport())
+    const self = { peer: p2p.self, relation: 'self' as const, isOnline: true, lastContactAt: now() }
     return [
-      { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...report },
+      { ...self, ...omitUndefined({ member: members[p2p.self] }), ...report },
       ...others.sort(
         (a, b) =>
           order.indexOf(a.relation) - order.indexOf(b.relation) || a.name.localeCompare(b.name, 'en', { numeric: true })
       )
     ]
+  }
+
+  /** @param text a machine's name or peer ID, or the name of a person with one machine @throws NodeError */
+  async find(text: string): Promise<MachineView> {
+    const machines = machinesNamed(text, await this.list(), this.#options.people.known)
+    const [machine] = machines
+    if (machine === undefined)
+      throw new NodeError(NodeErrorCode.machineUnknown, `no machine is named ${text}; \`swarm machines\` lists them`)
+    if (machines.length > 1) throw new NodeError(NodeErrorCode.machineUnknown, severalMachinesText(text, machines))
+    return machine
   }
 
   /** What a machine called itself at the last contact. Empty if unknown. */

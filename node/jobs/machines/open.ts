@@ -7,6 +7,7 @@ import type { Config } from '../../core/config/index.ts'
 import { type ClosedNetwork, networkFingerprintOf } from '../../core/networks/networks.ts'
 import type { QueueReport } from '../machine-schema.ts'
 import type { MemberNames } from '../people/member-names.ts'
+import type { PeopleNode } from '../people/people-node.ts'
 import { KnownMachines } from './known-machines.ts'
 import { Machines, type MachinesOptions } from './machines.ts'
 import type { OwnJob } from './merge-queues.ts'
@@ -18,17 +19,23 @@ export type OpenMachinesOptions = Omit<MachinesOptions, 'known' | 'isPrivate' | 
     stateOf: () => PeerState
     clock: Clock
     members: MemberNames
+    people: Pick<PeopleNode, 'memberOf'>
     config: Pick<Config, 'dataDir' | 'network' | 'shareStatus'>
     closedNetwork?: ClosedNetwork | undefined
   }
 
 export function openMachines(options: OpenMachinesOptions): { machines: Machines; reporter: Reporter } {
-  const { config, closedNetwork, self, stateOf, clock, members } = options
+  const { config, closedNetwork, self, stateOf, clock, members, people } = options
   const isPrivate = closedNetwork !== undefined
+  // A member chooses whether her name is shown, but not which, so nobody's jobs count as another's.
+  const agreedName: MemberNames['agreedName'] = (job, viewer) => {
+    const chosen = members.agreedName(job, viewer)
+    return chosen === undefined || people.contacts.members === undefined ? chosen : people.memberOf(job.requester)
+  }
   const queueFor = async (peer: PeerId): Promise<QueueReport> => {
     await members.refresh(requestersOf(stateOf().provider))
     const at = { monoMs: clock.monoMs(), wallMs: clock.wallMs() }
-    return queueReport({ state: stateOf().provider, options: { self }, at }, peer, members)
+    return queueReport({ state: stateOf().provider, options: { self }, at }, peer, { agreedName })
   }
   const ownJobs = (): OwnJob[] => {
     const { jobs, live } = stateOf().requester

@@ -17,7 +17,10 @@ export interface Lab {
   recoveryKey: string
   /** Starts a node with an invitation. It may not be admitted yet. */
   startWith: (invitation: string, machine: string, role?: Role) => Promise<SwarmNode>
-  /** Invites a machine of this person, and resolves when it is a member. Default: the machine has her name. */
+  /**
+   * Invites a machine of this person, and resolves when it is a member.
+   * @param machine its `name` setting, which stays unset if this begins with `unnamed`. Default: her name
+   */
   join: (person: string, role?: Role, machine?: string) => Promise<SwarmNode>
 }
 
@@ -30,7 +33,7 @@ export async function foundLab(network: TestNetwork, name = 'anna', role: Role =
   await admin.upgrade.found({ recoveryKey, name, members: [] })
   const startWith: Lab['startWith'] = async (invitation, machine, role = 'requester') => {
     saveNetworkSecret(join(network.dir, machine), network.name, decodeNetworkInvitation(invitation))
-    return await network.start(machine, role)
+    return await network.start(machine, role, {}, machine.startsWith('unnamed') ? { name: '' } : {})
   }
   return {
     admin,

@@ -20,8 +20,8 @@ import {
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import { encodeNetworkInvitation, INVITATION_SEED_BYTES } from '../../core/networks/invitation.ts'
 import { CONFIRM_COMMAND } from '../../core/state/recoveries.ts'
-import { nameKey } from '../../core/text/only.ts'
-import { PEER_ID } from '../../core/text/peer-id.ts'
+import { bareName, MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
+import { resolveName } from '../people/names.ts'
 import { bootstrapAddresses } from '../../network/join-addresses.ts'
 import { idOfRecoveryKey, keyOfSeed } from '../../network/members/keys.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -33,9 +33,6 @@ import { personOf } from './membership.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import type { AdminsChanged, ChangedMachine, MemberDecision, MembersChanged, MembersView } from './schema.ts'
 import { mayListBeOutdated, membersView } from './view.ts'
-
-/** As many characters of a peer ID as tables show. */
-const SHORT_PEER_CHARS = 8
 
 export interface MemberAdminOptions {
   network: string
@@ -247,13 +244,11 @@ function overtakenError(outcome: string): MembersError {
 }
 
 function subjectOf(roll: Roll, who: string): Subject | undefined {
-  if (PEER_ID.test(who)) return { peer: who }
-  const name = nameKey(who).replace(/^member:/, '')
   const records = [...[...roll.admits.values()].flat(), ...roll.invites.values()]
-  if (records.some(({ body }) => body.name === name)) return { name }
-  const idEnd = who.replace(/^…/, '')
-  const [peer, another] = [...roll.admits.keys()].filter((each) => each.endsWith(idEnd))
-  return idEnd.length >= SHORT_PEER_CHARS && peer !== undefined && another === undefined ? { peer } : undefined
+  const known = records.map(({ body }) => ({ peer: body.key, member: MEMBER_PREFIX + body.name }))
+  const { member, peers: [peer, another] = [] } = resolveName(who, known) ?? {}
+  if (member !== undefined) return { name: bareName(member) }
+  return peer !== undefined && another === undefined ? { peer } : undefined
 }
 
 function machinesOf(roll: Roll, subject: Subject): PeerId[] {

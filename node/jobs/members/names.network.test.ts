@@ -27,9 +27,8 @@ test.serial('--allow, --only and bans follow a member to her later machines', as
   t.like(await run(laptop, 'member:anna'), { outcome: { cause: 'succeeded' }, members: [{ peer: admin.peer }] })
   t.like((await run(carl, 'member:anna', 2000)).outcome, { cause: 'no-provider' })
   t.like((await run(laptop, 'member:carl', 2000)).outcome, { cause: 'no-provider' })
-  await t.throwsAsync(run(laptop, 'carl'), { message: /use member:carl$/ })
   carl.people.unban('member:ben')
-  t.like(await run(laptop, 'member:carl'), { outcome: { cause: 'succeeded' }, members: [{ peer: carl.peer }] })
+  t.like(await run(laptop, 'carl'), { outcome: { cause: 'succeeded' }, members: [{ peer: carl.peer }] })
 
   await admin.memberAdmin.remove('ben')
   const machines = [ben.peer, laptop.peer].sort()

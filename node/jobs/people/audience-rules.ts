@@ -2,7 +2,7 @@
  * Converts `--only`, the `only` setting and dataset rules into audience rules, which the protocol enforces. A job's
  * audience is the set of providers that may see it.
  */
-import type { Contacts } from '../../../protocol/contacts.ts'
+import { ATTESTED, type Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
@@ -16,17 +16,20 @@ import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import {
   ANYONE,
+  bareName,
   isMemberEntry,
   isWithin,
   KEPT_DEFAULT,
   KEPT_MEMBERS,
+  MEMBER_PREFIX,
   nameKey,
-  ONLY_KEYWORDS
+  ONLY_KEYWORDS,
+  withoutFriendPrefix
 } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
-import { claimAdvice } from './claimed-names.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { claimAdvice, type Meaning } from './names.ts'
 import { memberAdvice, memberProblem } from './signed-names.ts'
 
 /** The rule of a job for which the user has chosen none, where `defaultOnly` is `friends`. */
@@ -58,10 +61,25 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
 }
 
 /**
+ * Converts a typed rule into the form that is stored, in which a name alone is a friend's. It then keeps its meaning
+ * when friends and members come and go.
+ * @param isMember whether a name means a member, and no friend
+ */
+export function storedRule(text: string, isMember: (name: string) => boolean): string {
+  const words = commaList(text)
+  const stored = words.map((word) => {
+    const key = nameKey(word)
+    const isName = !isMemberEntry(key) && ![...ONLY_KEYWORDS, ATTESTED].includes(key)
+    return isName && isMember(word) ? MEMBER_PREFIX + key : withoutFriendPrefix(word)
+  })
+  return stored.join() === words.join() ? text : stored.join()
+}
+
+/**
  * Checks that each entry of a rule is a known keyword, friend, member or peer ID.
  * @throws PeopleError with the code `badRule`
  */
-export function checkRule(text: string, contacts: Contacts, claimants?: RuleContext['claimants']): void {
+export function checkRule(text: string, contacts: Contacts, resolve?: RuleContext['resolve']): void {
   const label = `--only ${text}`
   const rule = parseRule(text)
   if (rule === undefined) return
@@ -84,13 +102,17 @@ export function checkRule(text: string, contacts: Contacts, claimants?: RuleCont
   const friendNames = [...new Set(Object.values(contacts.friends))]
   const unknown = rule.names.find((name) => !isMemberEntry(name) && !friendNames.includes(name))
   if (unknown === undefined) return
-  const suggestion =
-    friendNames.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${friendNames.join(', ')}`
+  const names = [...new Set([...friendNames, ...Object.values(contacts.members ?? {}).map(bareName)])]
+  const suggestion = names.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${names.join(', ')}`
+  const problem =
+    contacts.members === undefined || memberAdvice(contacts.members, unknown) !== undefined
+      ? `you have no friend named ${unknown}`
+      : `no friend or member is named ${unknown}`
   const advice =
     memberAdvice(contacts.members, unknown) ??
-    claimAdvice(claimants?.(unknown) ?? [], 'use --only') ??
+    claimAdvice(resolve?.(commaList(text).find((word) => nameKey(word) === unknown) ?? ''), 'use --only') ??
     `use mine, friends, anyone, a peer ID, or ${suggestion}`
-  throw new PeopleError(PeopleErrorCode.badRule, `${label}: you have no friend named ${unknown}; ${advice}`)
+  throw new PeopleError(PeopleErrorCode.badRule, `${label}: ${problem}; ${advice}`)
 }
 
 export interface JobWithRules {
@@ -99,6 +121,15 @@ export interface JobWithRules {
   withinSetting?: boolean | undefined
   datasets?: readonly DatasetUse[] | undefined
   origin?: JobOrigin | undefined
+}
+
+/** Converts the rule of a job that a user submits. A workload has converted those of its jobs at its start. */
+export function withTypedRule<Job extends JobWithRules>(
+  job: Job,
+  people: { storedRule: (text: string) => string }
+): Job {
+  const isTyped = job.origin?.setting === undefined
+  return isTyped && job.only !== undefined ? { ...job, only: people.storedRule(job.only) } : job
 }
 
 export function rulesOfDatasets(datasets: readonly DatasetUse[]): AudienceRule[] {
@@ -117,8 +148,8 @@ export interface RuleContext {
   self: PeerId
   /** Whether this node can run jobs itself. */
   isProvider: boolean
-  /** The peers that go by a name that is not verified, for advice. */
-  claimants?: (name: string) => PeerId[]
+  /** For advice about an unknown name. */
+  resolve?: (name: string) => Meaning | undefined
 }
 
 /** What a workload or a deferred job stores at its submission, so that a wider setting does not affect it later. */
@@ -141,10 +172,10 @@ export function ruleOfKept(setting: string, { isPrivate }: Contacts): AudienceRu
  */
 export function rulesOfJob(
   { only, withinSetting = false, datasets = [], origin }: JobWithRules,
-  { contacts, setting, defaultRule, self, isProvider, claimants }: RuleContext
+  { contacts, setting, defaultRule, self, isProvider, resolve }: RuleContext
 ): AudienceRule[] {
   const workloadSetting = origin?.setting
-  if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, claimants)
+  if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, resolve)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
   // A workload stores nothing if it started in 0.8.0, or in the open network.
@@ -167,7 +198,8 @@ export function rulesOfJob(
   const help = isAttested
     ? '`swarm attest` lists the attested machines, and why others were refused'
     : '`swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'
-  const advice = rules.length === 0 ? '' : `; ${help}`
+  const [forMember] = rules.flatMap(({ names }) => names.flatMap((name) => memberAdvice(contacts.members, name) ?? []))
+  const advice = rules.length === 0 ? '' : `; ${forMember ?? help}`
   throw new PeopleError(
     PeopleErrorCode.badRule,
     `no provider is allowed by ${describeAudience(contacts, rules)}, so nothing was sent${advice}`

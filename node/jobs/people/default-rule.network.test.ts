@@ -49,7 +49,7 @@ test('a stranger gets a job only if the user says so, and the refusal says how',
   const placed = await run(me)
   t.like(placed, { members: [{ peer: anna.peer }], restrictedBy: undefined })
   t.deepEqual(await stranger.history(placed.job), [])
-  const origin = { setting: me.datasetRules.settingFor({}) }
+  const origin = me.datasetRules.rulesToStore({})
   me.people.only = 'anyone'
   t.deepEqual((await me.datasetRules.check({ origin })).audience, [me.peer, anna.peer], 'a workload keeps the default')
   t.like(await run(me), { members: [{ peer: stranger.peer }] })
@@ -162,7 +162,7 @@ test('work of a private network does not follow its node to the strangers of the
     saveNetworkSecret(join(network.dir, name), network.name, { secret, addresses: [] })
   await network.start('other', 'provider', {}, DEFAULTS)
   let me = await network.start('me', 'requester', {}, DEFAULTS)
-  const origin = { setting: me.datasetRules.settingFor({}) }
+  const origin = me.datasetRules.rulesToStore({})
   const queued = await submit(me, { confirm: true, waitMs: 3_600_000 })
   await me.wait(queued, { until: 'planned' })
   await stop('me')

@@ -64,5 +64,5 @@ test('the shown end of a peer ID means that machine, and no member can take it a
   const end = B.slice(-8)
   for (const who of [end, `…${end}`]) t.deepEqual(partiesOf({}).find(who, [A, B, B]).peers, [B])
   t.deepEqual(partiesOf({ claims: { [B]: 'Ben' } }).find(end).peers, [B])
-  t.throws(() => partiesOf({ claims: { [A]: end } }).find(end, [B]), { message: /ambiguous/ })
+  t.deepEqual(partiesOf({ claims: { [A]: end } }).find(end, [B]).peers, [B])
 })

@@ -3,9 +3,10 @@
  * precedence.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
-import { PEER_ID, SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
+import { bareName, nameKey } from '../../core/text/only.ts'
+import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { type KnownMachine, resolveName } from './names.ts'
 
 /** A user or a machine. Names are unique. */
 export interface Party {
@@ -29,13 +30,12 @@ export interface KnownNames {
 
 export class Parties {
   readonly #byPeer = new Map<PeerId, Party>()
-  /** Keyed by the normalized name, without its `(removed, …)` or `(unverified, …)` suffix. */
-  readonly #byName = new Map<string, Party[]>()
+  readonly #known: KnownMachine[] = []
 
   constructor({ friends, removed, signed = {}, claimed, deputies = [], self }: KnownNames) {
     for (const [name, peers] of Map.groupBy(Object.keys(friends), (peer) => friends[peer] ?? ''))
-      this.#add(name, { name, peers })
-    const friendNames = new Set(this.#byName.keys())
+      this.#add({ name, peers }, { friend: name })
+    const friendNames = new Set(Object.values(friends))
 
     const former = removed
       .map(({ name, peers }) => ({ name: nameKey(name), peers: peers.filter((peer) => !this.#byPeer.has(peer)) }))
@@ -44,17 +44,13 @@ export class Parties {
       for (const { peers } of sameNameParties) {
         const isUnique = sameNameParties.length === 1 && !friendNames.has(name)
         const party = { name: isUnique ? name : withSuffix(name, 'removed', peers[0] ?? ''), peers }
-        this.#add(friendNames.has(name) ? party.name : name, party)
+        this.#add(party, friendNames.has(name) ? {} : { friend: name })
       }
 
     const unnamed = Object.keys(signed).filter((peer) => !this.#byPeer.has(peer))
-    for (const [name, peers] of Map.groupBy(unnamed, (peer) => signed[peer] ?? '')) {
-      const bareName = name.slice(MEMBER_PREFIX.length)
-      const party = { name, peers }
-      this.#add(name, party)
-      if (!this.#byName.has(bareName)) this.#add(bareName, party)
-    }
-    const assignedNames = new Set(this.#byName.keys())
+    for (const [name, peers] of Map.groupBy(unnamed, (peer) => signed[peer] ?? ''))
+      this.#add({ name, peers }, { member: name })
+    const assignedNames = new Set(this.#known.map(({ friend, member = '' }) => friend ?? bareName(member)))
 
     // An unverified name is quoted, so that it is recognizable even if a narrow column cuts off its suffix.
     const users = new Map(deputies.map(({ peer, user }) => [peer, user]))
@@ -63,13 +59,13 @@ export class Parties {
       const peer = users.get(claimant) ?? claimant
       const isSuperseded = peer !== claimant && (claimed.has(peer) || peer === self)
       if (!isSuperseded && !this.#byPeer.has(peer) && !assignedNames.has(nameKey(name)))
-        this.#add(nameKey(name), { name: withSuffix(`"${name}"`, 'unverified', peer), peers: [peer] })
+        this.#add({ name: withSuffix(`"${name}"`, 'unverified', peer), peers: [peer] }, { name })
     }
 
     const own: Party = { name: 'you', peers: [] }
     for (const [peer, user] of users) {
       if (this.#byPeer.has(peer)) continue
-      if (user !== self && !this.#byPeer.has(user)) this.#add(user, { name: user, peers: [user] })
+      if (user !== self && !this.#byPeer.has(user)) this.#add({ name: user, peers: [user] })
       const party = user === self ? own : this.of(user)
       party.peers.push(peer)
       this.#byPeer.set(peer, party)
@@ -95,18 +91,12 @@ export class Parties {
    * @throws PeopleError with the code `unknown`
    */
   find(who: string, others: readonly PeerId[] = []): Party {
-    if (PEER_ID.test(who)) {
-      const party = this.of(who)
-      return party.peers.length === 1 || party.name === who ? party : { name: who, peers: [who] }
-    }
-    const named =
-      this.#byName.get(nameKey(who)) ?? [...new Set(this.#byPeer.values())].filter(({ name }) => name === who)
-    const idEnd = who.replace(/^…/, '')
-    const machines = idEnd.length < SHOWN_ID_CHARS ? [] : [...new Set([...this.#byPeer.keys(), ...others])]
-    // If a member's name equals the end of another's peer ID, the lookup is ambiguous.
-    const matches = [
-      ...new Set([...named, ...machines.filter((peer) => peer.endsWith(idEnd)).map((peer) => this.find(peer))])
-    ]
+    const shown = [...this.#byPeer.values()].find(({ name }) => name === who && /^you$| \(/.test(name))
+    if (shown !== undefined) return shown
+    const machines = [...this.#byPeer.keys(), ...others].map((peer) => ({ peer }))
+    const { by, peers = [] } = resolveName(who, [...this.#known, ...machines]) ?? {}
+    const isMachine = by === 'id' || by === 'id-end'
+    const matches = [...new Set(peers.map((peer) => (isMachine ? this.#alone(peer) : this.of(peer))))]
     const [party, another] = matches
     if (party === undefined)
       throw new PeopleError(
@@ -118,11 +108,16 @@ export class Parties {
     throw new PeopleError(PeopleErrorCode.unknown, `${who} is ambiguous; use one of: ${choices.join(', ')}`)
   }
 
-  #add(key: string, party: Party): void {
-    for (const peer of party.peers) this.#byPeer.set(peer, party)
-    const sameNameParties = this.#byName.get(key) ?? []
-    sameNameParties.push(party)
-    this.#byName.set(key, sameNameParties)
+  #alone(peer: PeerId): Party {
+    const party = this.of(peer)
+    return party.peers.length === 1 || party.name === peer ? party : { name: peer, peers: [peer] }
+  }
+
+  #add(party: Party, names: Omit<KnownMachine, 'peer'> = {}): void {
+    for (const peer of party.peers) {
+      this.#byPeer.set(peer, party)
+      this.#known.push({ peer, ...names })
+    }
   }
 }
 

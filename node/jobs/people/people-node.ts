@@ -12,7 +12,15 @@ import type { Roster } from '../../core/config/membership.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { isSameNetwork } from '../../core/networks/networks.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
-import { ANYONE, defaultOnly, isMemberEntry, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import {
+  ANYONE,
+  bareName,
+  defaultOnly,
+  FRIEND_NAME,
+  isMemberEntry,
+  nameKey,
+  ONLY_KEYWORDS
+} from '../../core/text/only.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -20,13 +28,13 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { askPeer, type ConnectionHandler, respondTo } from '../peer-requests/request.ts'
-import { checkRule, DEFAULT_RULE, parseRule } from './audience-rules.ts'
+import { checkRule, DEFAULT_RULE, parseRule, storedRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { type ClaimedName, claimantsOf } from './claimed-names.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
 import type { MemberNames } from './member-names.ts'
-import { Parties } from './parties.ts'
-import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
+import { claimAdvice, type KnownMachine, type Meaning, personsIn, resolveName } from './names.ts'
+import { Parties, type Party } from './parties.ts'
+import { type Ban, type Friend, isSameName, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
 import { machinesOfMember, type Managed } from './signed-names.ts'
 
 /** Each address makes the invitation longer. The best addresses come first. */
@@ -37,7 +45,7 @@ export interface PeopleNodeOptions {
   people: People
   members: Pick<MemberNames, 'all'> & Partial<Pick<MemberNames, 'shown'>>
   /** The names in the list of machines. */
-  machineNames?: () => readonly ClaimedName[]
+  machineNames?: () => ReadonlyArray<[PeerId, string]>
   config: Pick<Config, 'dataDir' | 'only'>
   network: string
   isPrivate: boolean
@@ -162,7 +170,7 @@ export class PeopleNode {
     }
     p2p.learn(invitation.peer, invitation.addrs)
     const greeting = await this.#handshake(invitation)
-    const friendName = name ?? people.nameOf(invitation.peer) ?? this.#uniqueName(greeting.name)
+    const friendName = name ?? people.nameOf(invitation.peer) ?? this.#uniqueName(greeting.name, invitation.peer)
     this.#options.ownTokens.readmit(invitation.peer)
     return people.befriend(friendName, { peer: invitation.peer, addrs: greeting.addrs })
   }
@@ -188,11 +196,13 @@ export class PeopleNode {
    * Makes a self-reported name unique, so that a new friend neither impersonates another user nor inherits a ban on
    * that name.
    */
-  #uniqueName(claimedName: string): string {
+  #uniqueName(claimedName: string, peer: PeerId): string {
     const { friends, bans, invitations } = this.view
+    const members = this.#options.people.signedNames?.all ?? {}
     const taken = new Set([
       ...ONLY_KEYWORDS,
       ATTESTED,
+      ...Object.values(members).flatMap((entry) => (entry === members[peer] ? [] : bareName(entry))),
       ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))
     ])
     const requested = FRIEND_NAME.test(claimedName) ? claimedName : 'friend'
@@ -253,7 +263,9 @@ export class PeopleNode {
     const { people, guests, p2p } = this.#options
     // Her next deputy would have another peer ID.
     const user = guests.userOf(who) ?? who
-    const ban = people.ban(user === p2p.self ? who : user, p2p.self, this.claimants(who))
+    const meaning = this.resolve(user === p2p.self ? who : user)
+    const advice = claimAdvice(meaning, 'run: swarm ban') ?? this.#membersAdvice
+    const ban = people.ban(meaning?.friend ?? meaning?.member ?? (user === p2p.self ? who : user), p2p.self, advice)
     return { ...ban, peers: [...new Set([...ban.peers, ...this.#dependentsOf(ban.peers)])] }
   }
 
@@ -269,7 +281,9 @@ export class PeopleNode {
   }
 
   unban(who: string): Ban {
-    return this.#options.people.unban(who)
+    const { member } = this.resolve(who) ?? {}
+    const isBanned = (name: string): boolean => this.view.bans.some((ban) => isSameName(ban.name, name))
+    return this.#options.people.unban(member !== undefined && !isBanned(who) ? member : who)
   }
 
   /** The owner's other machines: marked manually, or joined with a `mine` token. */
@@ -292,8 +306,11 @@ export class PeopleNode {
         PeopleErrorCode.own,
         `this machine is yours by its join token; ban it, or run: swarm token revoke ${joined.token}`
       )
-    if (isOwn) people.addOwn(who)
-    else people.removeOwn(who)
+    const { friend, member, peers } = this.resolve(who) ?? {}
+    const ofMember =
+      friend === undefined && member !== undefined ? peers?.filter((peer) => peer !== p2p.self) : undefined
+    if (isOwn) people.addOwn(who, ofMember)
+    else people.removeOwn(who, ofMember)
   }
 
   /**
@@ -331,12 +348,45 @@ export class PeopleNode {
     return new Parties({ ...names, deputies: this.deputies, self: p2p.self })
   }
 
-  /** The other peers that go by a name that is not verified. */
-  readonly claimants = (name: string): PeerId[] => {
-    const { members, machineNames, p2p } = this.#options
-    const connected = p2p.peers().map(({ peer }): ClaimedName => [peer, ''])
-    const claims = [...members.all, ...(members.shown ?? []), ...(machineNames?.() ?? []), ...connected]
-    return claimantsOf(name, claims).filter((peer) => peer !== p2p.self)
+  /** Every name of every machine, for `resolveName`. */
+  get known(): KnownMachine[] {
+    const { people, members, machineNames, p2p } = this.#options
+    const { friends, members: current = {} } = this.contacts
+    // A removed member keeps her name, so that her ban can be lifted and no machine takes it.
+    const present = new Set(Object.values(current))
+    const removed = Object.entries(people.signedNames?.all ?? {}).filter(([, member]) => !present.has(member))
+    const claims = [...members.all, ...(members.shown ?? []), ...(machineNames?.() ?? [])]
+    return [
+      ...personsIn({ friends, members: { ...Object.fromEntries(removed), ...current } }),
+      ...claims.flatMap(([peer, name]) => (peer === p2p.self ? [] : { peer, name })),
+      ...p2p.peers().map(({ peer }) => ({ peer }))
+    ]
+  }
+
+  readonly resolve = (text: string): Meaning | undefined => resolveName(text, this.known)
+
+  /**
+   * Finds a friend or member, or takes a peer ID. A member's name is returned as `member:NAME`.
+   * @throws PeopleError with the code `unknown`, also for a name that a machine gave itself
+   */
+  findVerified(who: string): Party {
+    const meaning = this.resolve(who)
+    if (meaning?.by === 'id' || meaning?.by === 'person')
+      return { name: meaning.member ?? meaning.friend ?? who, peers: meaning.peers }
+    const advice = claimAdvice(meaning, 'use') ?? this.#membersAdvice ?? '`swarm friends` lists your friends'
+    throw new PeopleError(PeopleErrorCode.unknown, `no friend or member is named ${who}; ${advice}`)
+  }
+
+  get #membersAdvice(): string | undefined {
+    return this.#options.people.signedNames && '`swarm network members` lists the members'
+  }
+
+  /** In a managed network, the name of the member who has this machine, deputy or CI runner, even after her removal. */
+  memberOf(peer: PeerId): string | undefined {
+    const { people, guests } = this.#options
+    const members = people.signedNames?.all ?? {}
+    const entry = members[peer] ?? members[guests.userOf(peer) ?? guests.projectOf(peer)?.owner ?? '']
+    return entry && bareName(entry)
   }
 
   /** The deputies that have shown their pass here. */
@@ -359,10 +409,23 @@ export class PeopleNode {
     return relationOf(this.contacts, peer)
   }
 
-  /** Validates an `--only` value. @throws PeopleError badRule */
-  checkRule(text: string): void {
-    checkRule(text, this.contacts, this.claimants)
-    this.#options.people.bindNames(parseRule(text)?.names ?? [])
+  /** Converts a typed `--only` value into the form that is stored. */
+  storedRule(text: string): string {
+    // A rule from before a friend's removal must not come to allow a member of that name.
+    const wasFriend = (name: string): boolean =>
+      this.#options.people.removed.some((each) => isSameName(each.name, name))
+    return storedRule(text, (name) => {
+      const { friend, member } = this.resolve(name) ?? {}
+      return member !== undefined && friend === undefined && !wasFriend(name)
+    })
+  }
+
+  /** Validates a typed `--only` value, and returns the form that is stored. @throws PeopleError badRule */
+  checkRule(text: string): string {
+    const stored = this.storedRule(text)
+    checkRule(stored, this.contacts, this.resolve)
+    this.#options.people.bindNames(parseRule(stored)?.names ?? [])
+    return stored
   }
 
   /** Binds the members' names in a job's rules to this network, since it can be repeated in another. */

@@ -6,9 +6,8 @@ import type * as z from 'zod'
 import { hash, randomBytes } from 'node:crypto'
 import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { claimAdvice } from './claimed-names.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { isMemberEntry, nameKey } from '../../core/text/only.ts'
+import { bareName, isMemberEntry, nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import type { Party } from './parties.ts'
@@ -16,7 +15,6 @@ import type { BanViewSchema, FriendSchema, MachineSchema, OpenInvitationSchema, 
 import {
   machinesOfMember,
   type Managed,
-  memberAdvice,
   memberProblem,
   type NameBindings,
   type SignedNames,
@@ -59,8 +57,6 @@ interface PeopleFile {
 export type PeopleView = z.infer<typeof PeopleSchema>
 
 export const MAX_NAME_CHARS = 32
-/** A friend's name, in any script. */
-export const FRIEND_NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 
 /** Generous for personal use. Bounded because the file is always read and written in full. */
 const MAX_FRIENDS = 1000
@@ -157,11 +153,14 @@ export class People {
     return [...new Set(this.#bans().flatMap(({ peers }) => peers))]
   }
 
-  /** A member's ban also has the machines that were admitted after it. */
+  /** A member's ban also has the machines that were admitted after it, even if she was banned as a friend. */
   #bans(): Ban[] {
+    const members = this.signedNames?.current ?? {}
     return this.#stored.bans.map((ban) => {
-      if (!isMemberEntry(ban.name)) return ban
-      return { ...ban, peers: [...new Set([...ban.peers, ...machinesOfMember(this.signedNames?.current, ban.name)])] }
+      const isHers = (entry = ''): boolean => bareName(entry) === nameKey(ban.name)
+      const entry = isMemberEntry(ban.name) ? ban.name : ban.peers.map((peer) => members[peer]).find(isHers)
+      if (entry === undefined) return ban
+      return { ...ban, peers: [...new Set([...ban.peers, ...machinesOfMember(members, entry)])] }
     })
   }
 
@@ -188,16 +187,14 @@ export class People {
     return this.#stored.own ?? []
   }
 
-  /** Marks a peer ID, or a friend's current machines, as the owner's. @throws PeopleError unknown, banned */
-  addOwn(who: string): void {
-    const peers = this.#machinesOf(who)
+  /** Marks a peer ID, or a person's current machines, as the owner's. @throws PeopleError unknown, banned */
+  addOwn(who: string, peers: readonly PeerId[] = this.#machinesOf(who)): void {
     for (const peer of peers) this.checkNotBanned(peer)
     this.#save({ ...this.#stored, own: [...new Set([...this.own, ...peers])] })
   }
 
   /** @throws PeopleError unknown */
-  removeOwn(who: string): void {
-    const peers = this.#machinesOf(who)
+  removeOwn(who: string, peers: readonly PeerId[] = this.#machinesOf(who)): void {
     const own = this.own.filter((peer) => !peers.includes(peer))
     if (own.length === this.own.length)
       throw new PeopleError(PeopleErrorCode.unknown, `${who} is not marked as yours; \`swarm own\` lists your machines`)
@@ -339,11 +336,11 @@ export class People {
 
   /**
    * Bans a friend or member with all their machines, or one machine by its peer ID.
-   * @param claimants the peers that call themselves `who`, for the advice
+   * @param advice what to do if `who` is unknown
    * @throws PeopleError unknown, own
    */
-  ban(who: string, self: PeerId, claimants: readonly PeerId[] = []): Ban {
-    const { name, peers } = this.#partyToBan(who, self, claimants)
+  ban(who: string, self: PeerId, advice?: string): Ban {
+    const { name, peers } = this.#partyToBan(who, self, advice)
     const existing = this.#stored.bans.find((each) => each.name === name)
     const ban = existing ?? { name, peers, sinceAt: this.#options.now() }
     const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
@@ -352,7 +349,7 @@ export class People {
     return this.#bans().find((each) => each.name === name) ?? ban
   }
 
-  #partyToBan(who: string, self: PeerId, claimants: readonly PeerId[]): Party {
+  #partyToBan(who: string, self: PeerId, advice: string | undefined): Party {
     const entry = nameKey(who)
     if (isMemberEntry(entry)) {
       const peers = this.acceptMember(entry)
@@ -360,11 +357,7 @@ export class People {
       throw new PeopleError(PeopleErrorCode.own, `you are ${entry}; to ban one of your machines, use its peer ID`)
     }
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
-    if (friend === undefined && !PEER_ID.test(who))
-      throw this.#unknownFriendError(
-        who,
-        memberAdvice(this.signedNames?.current, who) ?? claimAdvice(claimants, 'run: swarm ban')
-      )
+    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknownFriendError(who, advice)
     if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     return { name: friend?.name ?? who, peers: friend?.machines.map(({ peer }) => peer) ?? [who] }
   }
@@ -416,7 +409,8 @@ export class People {
   #unknownFriendError(name: string, advice?: string): PeopleError {
     const names = this.#stored.friends.map((friend) => friend.name).join(', ')
     const hint = names === '' ? 'invite one with `swarm invite NAME`' : `your friends are ${names}`
-    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${advice ?? hint}`)
+    const problem = this.signedNames === undefined || advice === undefined ? 'no friend' : 'no friend or member'
+    return new PeopleError(PeopleErrorCode.unknown, `${problem} named ${name}: ${advice ?? hint}`)
   }
 
   /** A change applies only once it is saved, because a ban must survive a restart. @throws PeopleError unsaved */

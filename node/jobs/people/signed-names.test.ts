@@ -43,7 +43,6 @@ test("a member's ban covers her later machines, until it is lifted", async (t) =
 test('a ban that means nobody, or oneself, is refused with advice', async (t) => {
   const dir = await scratch(t)
   const people = open(dir, networkOf('aaaaaaaa00', { me: 'olga', a1: 'anna' }))
-  t.throws(() => people.ban('anna', 'me'), { message: /no friend named anna: .* use member:anna$/ })
   t.throws(() => people.ban('member:ana', 'me'), { message: /no member is named ana/ })
   t.throws(() => people.ban('member:olga', 'me'), { code: 'ERR_PERSON_OWN' })
   t.throws(() => open(dir).ban('member:anna', 'me'), { message: /needs a managed network/ })
@@ -63,7 +62,7 @@ test('a name that was used in one network never means its namesake in another', 
   t.deepEqual(open(dir, first).acceptMember('member:anna'), ['a'])
 })
 
-test('friends do not include members, and --allow takes no bare name', (t) => {
+test('friends do not include members, and the stored --allow has no bare name', (t) => {
   t.is(stricterOf('member:anna', 'friends'), undefined)
   t.is(stricterOf('member:anna', 'anna'), undefined)
   t.is(stricterOf('friends,member:anna', 'Member:Anna'), 'Member:Anna')

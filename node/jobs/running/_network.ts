@@ -272,11 +272,11 @@ export class TestNetwork {
     flags: Record<string, string> = {}
   ): Promise<SwarmNode> {
     const bootstrap = [...this.nodes.values()].flatMap((node) => node.provider.view().settings.addrs.slice(0, 1))
-    const { only = 'anyone', ...otherFlags } = flags
+    const { only = 'anyone', name: nodeName = name, ...otherFlags } = flags
     const { config } = resolveConfig({
       flags: {
         dataDir: join(this.dir, name),
-        name,
+        ...omitUndefined({ name: nodeName || undefined }),
         network: this.name,
         profile: 'testnet',
         listen: '/ip4/127.0.0.1/tcp/0',

@@ -10,6 +10,7 @@ test('a new advert follows when the way in which this node is reached changes, a
   const reached = { addrs: ['/ip4/192.168.1.7/tcp/4101'], udp: '', relays: 0 }
   const parts = {
     config: { offer: false, dataDir: '/nowhere', hours: '', overtime: 0 },
+    hasChosenName: true,
     clock: systemClock,
     settings: { offering: false, diskMib: 1, allow: [] },
     bulk: { cache: { forJobs: { usedBytes: 0, maxBytes: 0 } } },

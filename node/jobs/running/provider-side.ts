@@ -29,7 +29,7 @@ import { EVERYBODY, servesFriends, withSelf } from '../../core/offering/allowed.
 import { needsConfinement, type StrangersRefused, strangersRefused } from '../../core/offering/confinement.ts'
 import { isRoot } from '../../machine/privileged/host/user.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
-import { publicName } from '../../core/text/public-name.ts'
+import { defaultName } from '../members/machine-name.ts'
 import { lifetimeOf } from '../../core/offering/lifetime.ts'
 import { OfferTimes } from '../../core/offering/times.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
@@ -77,11 +77,13 @@ export class ProviderSide implements Provider {
   #isOwnerOnly = false
   /** Whether the owner wants this machine to be offered. */
   #isOfferEnabled: boolean
+  #hasChosenName: boolean
 
   constructor(parts: NodeParts) {
     this.#parts = parts
     const { dataDir, hours, overtime: overtimeMs, offer } = parts.config
     this.#isOfferEnabled = offer
+    this.#hasChosenName = parts.hasChosenName
     const { jobsEndAt: lastAt, exitsAt } = lifetimeOf(parts.config) ?? {}
     this.#times = new OfferTimes({ file: join(dataDir, 'pause.json'), hours, overtimeMs, lastAt })
     this.#settings = { ...parts.settings, offering: false }
@@ -171,9 +173,9 @@ export class ProviderSide implements Provider {
     if (offering !== undefined) this.#isOfferEnabled = offering
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that components that start later see the same values as after a restart.
-    Object.assign(config, omitUndefined(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
+    Object.assign(config, omitUndefined(savedOffer(patch)))
+    if (patch.name !== undefined) this.#hasChosenName = patch.name !== ''
     if (endIdleMs === 0) config.endIdleMs = undefined
-    if (settings.name !== undefined) settings.name = config.name
     if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
     if (offering === true) {
       this.#stopDraining()
@@ -285,6 +287,7 @@ export class ProviderSide implements Provider {
     const leaving = this.#draining || this.#times.closed(this.#parts.clock.wallMs())?.by === 'pause'
     this.#settings = {
       ...stableSettings,
+      name: this.#updateName(),
       offering,
       dataMib,
       maxOrphanMs: this.#parts.config.maxOrphanMs ?? 0,
@@ -329,6 +332,12 @@ export class ProviderSide implements Provider {
       this.#parts.events.emit(
         offering ? { event: 'provider:offered' } : { event: 'provider:withdrawn', reason, isPlanned }
       )
+  }
+
+  #updateName(): string {
+    const { config, self, managed } = this.#parts
+    if (!this.#hasChosenName) config.name = defaultName(self, managed.roll)
+    return config.name
   }
 
   /** Narrows the owner's allowlist to the peers for whom this node and its sandbox are safe enough. */
@@ -447,15 +456,14 @@ export class ProviderSide implements Provider {
     const { stopping, interpreter, people } = this.#parts
     stopping.signal.throwIfAborted()
     const { state } = interpreter
-    const { parties } = people
     const hosted = (attempts: ReadonlyArray<Pick<HostedJob, 'job' | 'requester'>>, jobState: HostedJob['state']) =>
       attempts.map(({ job, requester }) => {
         const ownName = state.requester.jobs[job]?.spec.name
-        const user = people.friendWith(requester).friend ?? parties.of(requester).name
+        const user = people.deputies.find(({ peer }) => peer === requester)?.user ?? requester
         return { job, requester, state: jobState, ownName, user }
       })
     const jobs = [...hosted(leaseViews(state), 'running'), ...hosted(queuedAttempts(state.provider), 'queued')]
-    const found = findHostedJob(name, jobs, people.claimants(name))
+    const found = findHostedJob(name, jobs, people.resolve(name))
     if (found.state === 'running')
       return { ending: this.endJobs({ job: found.job }).map(({ job }) => job), refused: [] }
     interpreter.input({ type: 'command', command: { type: 'refuseJob', job: found.job } })

@@ -16,6 +16,7 @@ import type { StoredVolume } from '../../files/stored-volume.ts'
 import { isVariantOf } from '../../lease/volumes/spec.ts'
 import { PoolProviders } from './pool-providers.ts'
 import type { VolumesSchema } from './schema.ts'
+import { machinesNamed, personsIn, severalMachinesText } from '../people/names.ts'
 
 const REQUEST_TIMEOUT_MS = 10_000
 const PREFIX = 'volume/'
@@ -88,14 +89,20 @@ export class OwnVolumes {
    */
   async remove(name: string, providerRef?: string): Promise<VolumeList> {
     const knownHolders = await this.#providers(name)
-    const chosen = knownHolders.filter(
-      ({ peer, provider }) => providerRef === undefined || providerRef === peer || providerRef === provider
-    )
+    const chosen = providerRef === undefined ? knownHolders : this.#named(providerRef, knownHolders)
     const removed = await this.#queryAll(chosen, name)
     for (const one of chosen) if (!removed.unreachable.includes(one)) await this.#dropRecords(one.peer, name)
     if (removed.volumes.length + removed.unreachable.length > 0) return removed
     const message = `there is no volume ${name}${providerRef === undefined ? '' : ` on ${providerRef}`}: see \`swarm volume list\``
     throw new NodeError(NodeErrorCode.volumeUnknown, message)
+  }
+
+  /** @throws NodeError volumeUnknown, if the name fits several machines */
+  #named<Holder extends { peer: PeerId; provider: string }>(text: string, holders: readonly Holder[]): Holder[] {
+    const candidates = holders.map((holder) => ({ peer: holder.peer, name: holder.provider, holder }))
+    const named = machinesNamed(text, candidates, personsIn(this.#options.stateOf().requester.contacts))
+    if (named.length > 1) throw new NodeError(NodeErrorCode.volumeUnknown, severalMachinesText(text, named))
+    return named.map(({ holder }) => holder)
   }
 
   /**

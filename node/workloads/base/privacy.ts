@@ -16,8 +16,19 @@ export type RulesNode = Pick<SwarmNode, 'datasetRules' | 'secrets'>
  */
 export function withOrigin<Job extends ProgramJob>(node: RulesNode, job: Job, dir: string): Job {
   // A map that runs as a pipeline step inherits the pipeline's setting.
-  const setting = job.origin?.setting ?? node.datasetRules.settingFor(job)
-  return { ...job, origin: { ...job.origin, setting, ...(dir === '' ? {} : { dirs: [uploadRoot(dir, job)] }) } }
+  const inherited = job.origin?.setting
+  const { setting, ...ownRule } = inherited === undefined ? node.datasetRules.rulesToStore(job) : { setting: inherited }
+  return {
+    ...job,
+    ...ownRule,
+    origin: { ...job.origin, setting, ...(dir === '' ? {} : { dirs: [uploadRoot(dir, job)] }) }
+  }
+}
+
+/** @throws PeopleError for an unknown name */
+export function withStoredRule<Job extends ProgramJob>(node: RulesNode, job: Job): Job {
+  const { setting: _, ...ownRule } = node.datasetRules.rulesToStore(job)
+  return { ...job, ...ownRule }
 }
 
 /** Builds the `restrictedBy` field of a submission's response. */

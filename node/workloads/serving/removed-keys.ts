@@ -3,7 +3,8 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { SignedRecord } from '../../../protocol/network/members/records.ts'
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import { Queue } from '../../core/queues.ts'
-import { nameKey } from '../../core/text/only.ts'
+import { MEMBER_PREFIX } from '../../core/text/only.ts'
+import { personsIn, resolveName } from '../../jobs/people/names.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { KeyView } from './keys.ts'
 import type { Sharing } from './sharing.ts'
@@ -39,17 +40,14 @@ function isOwnerRemoved(
   const { roll } = managed
   if (node !== undefined) return managed.isRemoved(node)
   if (roll === undefined) return false
-  const machines = machinesNamed(nameKey(name), people.contacts.friends, roll)
+  const machines = machinesOfHolder(name, people.contacts.friends, roll)
   const removals = machines.flatMap((peer) => roll.removalsAgainst(peer))
   const isLater = (removal: SignedRecord): boolean => added.includes(removal) || removal.body.madeAt >= createdAt
   return machines.every((peer) => managed.isRemoved(peer)) && removals.some(isLater)
 }
 
-/**
- * A name means the friend who has it, as everywhere. Without one it means the member: a key's name grants nothing, and
- * cannot be written as `member:NAME`.
- */
-function machinesNamed(name: string, friends: Readonly<Record<PeerId, string>>, { admits }: Roll): PeerId[] {
-  const ofFriend = Object.keys(friends).filter((peer) => friends[peer] === name)
-  return ofFriend.length > 0 ? ofFriend : [...admits.keys()].filter((peer) => admits.get(peer)?.[0]?.body.name === name)
+/** A key's name grants nothing, so it also means a person's machines that were removed. */
+function machinesOfHolder(name: string, friends: Readonly<Record<PeerId, string>>, { admits }: Roll): PeerId[] {
+  const members = Array.from(admits, ([peer, [latest]]) => [peer, MEMBER_PREFIX + (latest?.body.name ?? '')])
+  return resolveName(name, personsIn({ friends, members: Object.fromEntries(members) }))?.peers ?? []
 }

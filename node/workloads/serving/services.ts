@@ -31,7 +31,14 @@ import {
   type ServiceView
 } from './setup.ts'
 import type { Served } from './gateway/target.ts'
-import { inheritPrivacy, assertRestrictionsKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import {
+  inheritPrivacy,
+  assertRestrictionsKept,
+  restrictions,
+  withOrigin,
+  withStoredRule,
+  type RulesNode
+} from '../base/privacy.ts'
 import { type Damage, damagedField } from '../base/damage.ts'
 import { StateFile } from '../base/state-file.ts'
 
@@ -156,14 +163,14 @@ export class Services extends Workloads<Service, ServiceSetup> {
     // A pin file records the commit that each hub model name resolved to. Use a new one: an update resolves the names
     // again, and a rollback needs the earlier commits.
     const job = this.withPins(name, await withRequirementsText(plan.job), `hub-pins-${randomUUID()}.json`)
-    const requestedPlan = { ...plan, job: withOrigin(this.#options.node, job, dir) }
+    const { node } = this.#options
+    // Read the training job's rule now, so that a wrong name in it is not first reported by a fine-tuning job.
+    const tuning = plan.tuning && { tuning: { ...plan.tuning, job: withStoredRule(node, plan.tuning.job) } }
+    const requestedPlan = { ...plan, ...tuning, job: withOrigin(node, job, dir) }
     if (existing !== undefined) {
       assertRestrictionsKept('service', name, requestedPlan.job, [existing.setup.job])
       checkTrainingPrivacy(requestedPlan, existing.setup, this.#options.node.jobs())
     }
-    // Validate the training job's provider restrictions now, so that a wrong name in them is not first reported by a
-    // fine-tuning job.
-    if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)
     const packOptions = {
       repository: requestedPlan.job.repository,

@@ -3,6 +3,7 @@ import { readRecord } from '../../apply/record.ts'
 import { pendingResult } from '../apply/pending.ts'
 import { resolve } from 'node:path'
 import { responseJson } from '../../http/client.ts'
+import { machinesNamed } from '../../../jobs/people/names.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { isInteractive } from '../../terminal/question.ts'
@@ -29,7 +30,14 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   const now = flags.now === true
   const view = await responseJson(client.jobs[':job'].replace.$post({ param: { job }, json: { provider, now } }))
   if (output.json) return printJson(output, view)
-  const member = view.members.find(({ name, peer }) => name === provider || peer === provider)
+  const { peers } = await responseJson(client.people.names[':who'].$get({ param: { who: provider } })).catch(() => ({
+    peers: []
+  }))
+  const [member] = machinesNamed(
+    provider,
+    view.members,
+    peers.map((peer) => ({ peer, friend: provider }))
+  )
   if (member?.replaceableInPlace === true)
     return output.err.line(
       `${provider} leaves as soon as a replacement is leased; training continues without a restart`

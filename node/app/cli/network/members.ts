@@ -1,6 +1,7 @@
 /** `swarm network invite`, `members` and `remove`. */
 import type { ChangedMachine, MembersChanged, MembersView } from '../../../jobs/members/schema.ts'
-import { nameKey } from '../../../core/text/only.ts'
+import { resolveName } from '../../../jobs/people/names.ts'
+import { MEMBER_PREFIX } from '../../../core/text/only.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { OUTDATED_MEMBERS_WARNING } from '../../format/machines.ts'
@@ -129,9 +130,9 @@ async function confirmIfLastPublicNode(
   const { isPublic, relays } = (await responseJson(client.status.$get())).reach
   if (isPublic || relays.length === 0) return
   const { members } = await responseJson(client.network.members.$get())
-  const name = nameKey(who).replace(/^member:/, '')
-  const leaving = members.filter((each) => each.name === name || each.peer.endsWith(who.replace(/^…/, '')))
-  if (!relays.every((relay) => leaving.some(({ peer }) => relay.includes(peer)))) return
+  const known = members.map(({ peer, name }) => ({ peer, member: MEMBER_PREFIX + name }))
+  const leaving = resolveName(who, known)?.peers ?? []
+  if (!relays.every((relay) => leaving.some((peer) => relay.includes(peer)))) return
   const warning = `${plain(who)} has the only public node that this machine uses; without one, machines in different LANs cannot connect`
   await confirmOrThrow(invocation, [warning], `Remove ${plain(who)}?`)
 }

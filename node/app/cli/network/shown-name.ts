@@ -1,6 +1,6 @@
 /** The user's consent to a name in the queue of a private network: the prompt, `show-name` and `hide-name`. */
 import { knownNetwork, saveShownName, shownNameIn } from '../../../core/networks/networks.ts'
-import { FRIEND_NAME } from '../../../jobs/people/people.ts'
+import { FRIEND_NAME } from '../../../core/text/only.ts'
 import { safeName } from '../../../jobs/people/member-names.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -18,10 +18,10 @@ const PROMPT_TIMEOUT_MS = 30_000
 export async function askToShowName(invocation: Invocation<object>): Promise<void> {
   const { flags, env, output } = invocation
   if (!canAsk(output) || 'yes' in flags) return
-  const { dataDir, network, closed, nodeName } = await currentNetwork(invocation)
+  const { dataDir, network, closed, nodeName, member } = await currentNetwork(invocation)
   if (closed === undefined || shownNameIn(dataDir, closed) !== undefined) return
   const login = safeName(env['SUDO_USER'] ?? env['USER'] ?? '')
-  const proposed = login === '' || login === 'root' ? nodeName : login
+  const proposed = member ?? (login === '' || login === 'root' ? nodeName : login)
   const question = `Show the members of ${network} your name, ${proposed}, beside your jobs in the queue? [y/N]`
   const agrees = await askConsent(output.err, question, YES_NO, false, AbortSignal.timeout(PROMPT_TIMEOUT_MS))
   const name = agrees === true ? proposed : ''
@@ -43,14 +43,16 @@ export async function hideName(invocation: Invocation<object>): Promise<void> {
   await choose(invocation, '')
 }
 
-async function choose(invocation: Invocation<object>, name: string): Promise<void> {
+async function choose(invocation: Invocation<object>, typed: string): Promise<void> {
   const { output } = invocation
-  const { dataDir, network, closed } = await currentNetwork(invocation)
+  const { dataDir, network, closed, member } = await currentNetwork(invocation)
   if (closed === undefined)
     throw new UsageError(
       `your jobs are anonymous in ${network}: names show only in a private network that you joined by invitation`,
       'join one: swarm join INVITATION'
     )
+  // A managed network shows the name that an admin signed.
+  const name = typed && (member ?? typed)
   saveShownName(dataDir, network, name)
   if (output.json) return printJson(output, { network, shownName: name })
   output.err.line(choiceText(network, name))
@@ -58,12 +60,19 @@ async function choose(invocation: Invocation<object>, name: string): Promise<voi
 
 async function currentNetwork({ flags, env }: Invocation<object>) {
   const { dataDir, socket, config } = await findNode(flags, env)
-  const { network, name } = (await isAlive(socket)) ? await responseJson(apiClient(socket).status.$get()) : config
-  return { dataDir, network, closed: knownNetwork(dataDir, network), nodeName: safeName(name) }
+  const status = (await isAlive(socket)) ? await responseJson(apiClient(socket).status.$get()) : undefined
+  const { network, name } = status ?? config
+  return {
+    dataDir,
+    network,
+    closed: knownNetwork(dataDir, network),
+    nodeName: safeName(name),
+    member: status?.membership?.name
+  }
 }
 
 function choiceText(network: string, name: string): string {
   return name === ''
     ? `your jobs are anonymous in the queue of ${network}; to change that: swarm network show-name NAME`
-    : `the queue of ${network} shows you as ${name}; to change that: swarm network show-name NAME, or hide-name`
+    : `the queue of ${network} shows you as ${name}; to change that: swarm network hide-name`
 }

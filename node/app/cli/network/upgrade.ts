@@ -3,6 +3,7 @@ import { NETWORK_ID } from '../../../core/state/secrets-file.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
 import type { UpgradePlan } from '../../../jobs/members/schema.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
+import { machinesNamed } from '../../../jobs/people/names.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connect } from '../../connection/connect.ts'
@@ -180,9 +181,8 @@ function chooseMachines(known: readonly Machine[], flags: UpgradeFlags, ownName:
 
 /** A whole peer ID may also be that of a machine which this node has never met. @throws UsageError */
 function findMachine(known: readonly Machine[], text: string): Machine {
-  const matches = known.filter(({ peer, machine }) =>
-    [machine, peer, shortPeer(peer), shortPeer(peer).slice(1)].includes(text)
-  )
+  const claims = known.map((each) => ({ peer: each.peer, name: each.machine, each }))
+  const matches = machinesNamed(text, claims).map(({ each }) => each)
   const [match, another] = matches
   if (match !== undefined && another === undefined) return match
   if (PEER_ID.test(text)) return { peer: text, name: '', machine: '', isVerified: true, isOutdated: false }

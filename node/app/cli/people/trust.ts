@@ -1,7 +1,7 @@
 /** `swarm trust`: shows or sets each provider's allowance, the amount of money that this node risks with it. */
 import type { Violation } from '../../../../protocol/payment/trust.ts'
 import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money.ts'
-import { PEER_ID } from '../../../core/text/peer-id.ts'
+import { severalMachinesText } from '../../../jobs/people/names.ts'
 import type { TrustChange, TrustView } from '../../../jobs/trust/schema.ts'
 import { amountIn } from '../../command/amount.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -10,7 +10,7 @@ import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { dateTime } from '../../format/units.ts'
-import { responseJson } from '../../http/client.ts'
+import { type ApiClient, responseJson } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
 
 const VIOLATION_TEXTS: Record<Violation, string> = {
@@ -21,20 +21,16 @@ const VIOLATION_TEXTS: Record<Violation, string> = {
 
 export async function trust(invocation: Invocation<{ skipBenchmark?: true }>): Promise<void> {
   const { args, flags, env, output } = invocation
-  const [peer, ...rest] = args
+  const [who, ...rest] = args
   const amount = amountIn(rest)
-  if (peer !== undefined && !PEER_ID.test(peer))
-    throw new UsageError(
-      `${plain(peer)} is not a peer ID, and any provider can take any name`,
-      'copy the full ID from `swarm trust` or `swarm providers --json`'
-    )
   if (amount === undefined && flags.skipBenchmark === true)
     throw new UsageError('--skip-benchmark needs a provider and an amount', 'swarm trust PEER auto --skip-benchmark')
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const peer = who === undefined ? undefined : await providerNamed(client, who)
   const json =
     peer === undefined || amount === undefined
       ? undefined
       : { peer, ...allowanceOf(amount), skipBenchmark: flags.skipBenchmark === true }
-  const client = await ensureNode(await findNode(flags, env), invocation)
   const view =
     json === undefined ? await responseJson(client.trust.$get()) : await responseJson(client.trust.$put({ json }))
   const providers = view.providers.filter((each) => peer === undefined || each.peer === peer)
@@ -74,4 +70,12 @@ function linesOf(provider: TrustView['providers'][number], currency: string): st
     gpuProblem && `  GPUs       not paid for: ${plain(gpuProblem)}`,
     gpuProblem && `             to pay anyway: swarm trust ${provider.peer} ${amount} --skip-benchmark`
   ].filter((line) => typeof line === 'string')
+}
+
+/** Money is at stake, so a name that a provider gave itself does not count. */
+async function providerNamed(client: ApiClient, who: string): Promise<string | undefined> {
+  const { peers } = await responseJson(client.people.names[':who'].$get({ param: { who } }))
+  const machines = peers.map((peer) => ({ peer }))
+  if (machines.length > 1) throw new UsageError(severalMachinesText(plain(who), machines))
+  return peers[0]
 }

@@ -2,7 +2,16 @@
 import type { InferRequestType } from 'hono/client'
 import { commaList } from '../../../core/text/comma-list.ts'
 import { isMemberEntry } from '../../../core/text/only.ts'
-import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
+import {
+  ALLOWED,
+  allowedEntry,
+  changeAllowed,
+  entriesOfPerson,
+  EVERYBODY,
+  FRIENDS,
+  isPersonName,
+  ME
+} from '../../../core/offering/allowed.ts'
 import { checkChargeable } from '../../../jobs/hosted/charging.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
@@ -53,12 +62,13 @@ export async function showProvider(invocation: Invocation<unknown>): Promise<voi
 
 /** Changes the running node, if there is one, and config.json for later starts. */
 export async function setProvider(invocation: Invocation<ProviderFlags>): Promise<void> {
-  const { flags, env, output } = invocation
+  const { flags: typed, env, output } = invocation
   const { checkConfigPatch, ConfigError, configFileOf, loadConfig, patchConfigFile } = await import(
     '../../../core/config/index.ts'
   )
-  const node = await findNode(flags, env)
+  const node = await findNode(typed, env)
   const client = (await isAlive(node.socket)) ? apiClient(node.socket) : undefined
+  const flags = client === undefined ? typed : await withNamesLookedUp(typed, client)
   // If the node on this machine belongs to root, fail: a change saved for this user's node would not affect it.
   if (client === undefined && flags.sandbox === undefined && intendedRootNode(node) !== undefined)
     throw nodeNotRunningError(node, flags)
@@ -138,6 +148,17 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       ? `saved for the next start (${file}); no node is running`
       : `changed for the running node and for later starts (${file})`
   )
+}
+
+/** Replaces persons' names in `--allow` and `--disallow` by the entries that are saved. */
+async function withNamesLookedUp<Flags extends ProviderFlags>(flags: Flags, client: ApiClient): Promise<Flags> {
+  const entriesOf = async (who: string): Promise<readonly string[]> =>
+    isPersonName(who)
+      ? entriesOfPerson(await responseJson(client.people.names[':who'].$get({ param: { who } })))
+      : [who]
+  const lookUp = async (words: string[] | undefined): Promise<string[] | undefined> =>
+    words && (await Promise.all(commaList(words.join(',')).map(entriesOf))).flat()
+  return { ...flags, allow: await lookUp(flags.allow), disallow: await lookUp(flags.disallow) }
 }
 
 async function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Promise<Patch> {
@@ -232,7 +253,8 @@ function checkMembers(flags: ProviderFlags, saved: readonly string[], running: r
 function readAllowed(flag: string, input: readonly string[]): string[] {
   return commaList(input.join(',')).map((word) => {
     const entry = allowedEntry(word)
-    if (entry === undefined) throw new UsageError(`${flag}: '${word}' is not accepted`, `use ${ALLOWED}`)
+    const forName = isPersonName(word) ? "; for a person's name, first run `swarm start`" : ''
+    if (entry === undefined) throw new UsageError(`${flag}: '${word}' is not accepted`, `use ${ALLOWED}${forName}`)
     return entry
   })
 }

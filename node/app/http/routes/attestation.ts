@@ -3,7 +3,7 @@ import { Hono } from 'hono'
 import * as z from 'zod'
 import { MeasurementsSchema } from '../../../jobs/attestation/evidence/schema.ts'
 import { EnrolmentSchema } from '../../../jobs/attestation/schema.ts'
-import { FRIEND_NAME } from '../../../jobs/people/people.ts'
+import { FRIEND_NAME } from '../../../core/text/only.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 

@@ -29,8 +29,8 @@ export function dataRoutes({ node, deputy, pinnedData }: ApiContext) {
       return c.json({ pinned })
     })
     .post('/', accept('json', DataAddSchema), async (c) => {
-      const { name, path, only } = c.req.valid('json')
-      if (only !== undefined) node.people.checkRule(only)
+      const { name, path, only: typed } = c.req.valid('json')
+      const only = typed === undefined ? undefined : node.people.checkRule(typed)
       const dataset = await node.data.add(
         name,
         path,

@@ -9,7 +9,7 @@ import { webStream } from '../../../core/web-stream.ts'
 import { withDeputyJobs } from '../../../deputies/own/queue-rows.ts'
 import { withHostedJobs } from '../../../jobs/machines/hosted-rows.ts'
 import type { ApiContext } from '../context.ts'
-import { omitUndefined } from '../../../core/given.ts'
+import { PEER_ID } from '../../../core/text/peer-id.ts'
 import { ApiError } from '../../schema/errors.ts'
 import { EventsQuery } from '../../schema/jobs.ts'
 import { DrainSchema, PackedFileSchema, DashboardListenSchema, ShutdownSchema } from '../../schema/status.ts'
@@ -45,17 +45,13 @@ export function nodeRoutes(context: ApiContext) {
     .get('/queue', async (c) => {
       const [queue, deputy] = await Promise.all([node.machines.queue(), context.deputy.view(DEPUTY_WAIT_MS)])
       const { leases, queue: queued = [] } = node.provider.view()
-      return c.json(withHostedJobs(withDeputyJobs(queue, deputy?.report), [...leases, ...queued]))
+      return c.json(withHostedJobs(withDeputyJobs(queue, deputy?.report), [...leases, ...queued], node.people))
     })
-    .get('/machines', async (c) => {
-      const machines = await node.machines.list()
-      const { members = {} } = node.people.contacts
-      return c.json({
-        machines: machines.map((each) => ({ ...each, ...omitUndefined({ member: members[each.peer] }) }))
-      })
-    })
+    .get('/machines', async (c) => c.json({ machines: await node.machines.list() }))
+    .get('/machines/:peer', async (c) => c.json(await node.machines.find(c.req.param('peer'))))
     .delete('/machines/:peer', async (c) => {
-      await node.machines.forget(c.req.param('peer'))
+      const text = c.req.param('peer')
+      await node.machines.forget(PEER_ID.test(text) ? text : (await node.machines.find(text)).peer)
       return c.json({ forgotten: true })
     })
     .get('/metrics', async (c) => c.text(await node.metrics(), 200, { 'content-type': 'text/plain; version=0.0.4' }))

@@ -1,5 +1,6 @@
 /** Routes under `/v1/people`: friends, bans, the user's own machines, project keys and join tokens. */
 import { Hono } from 'hono'
+import { resolveName } from '../../../jobs/people/names.ts'
 import { isSameName } from '../../../jobs/people/people.ts'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { ApiContext } from '../context.ts'
@@ -17,6 +18,7 @@ export function peopleRoutes({ node, services }: ApiContext) {
   const who = accept('param', WhoParam)
   return new Hono()
     .get('/', (c) => c.json(node.people.view))
+    .get('/names/:who', who, (c) => c.json(node.people.findVerified(c.req.valid('param').who)))
     .post('/invitations', accept('json', FriendInviteSchema), (c) => {
       const { name, expiresAt } = c.req.valid('json')
       return c.json({ invitation: node.people.invite(name, expiresAt) }, 201)
@@ -29,8 +31,9 @@ export function peopleRoutes({ node, services }: ApiContext) {
     .post('/bans', accept('json', BanSchema), async (c) => {
       const request = c.req.valid('json')
       const ban = node.people.ban(request.who)
+      const isOfMember = (name: string): boolean => resolveName(name, node.people.known)?.member === ban.name
       const isBannedKey = ({ name, node: peer = '' }: KeyView): boolean =>
-        isSameName(name, ban.name) || ban.peers.includes(peer)
+        isSameName(name, ban.name) || isOfMember(name) || ban.peers.includes(peer)
       const keys = (await services.sharing.keys()).filter(isBannedKey)
       for (const { name } of keys) await services.sharing.removeKey(name)
       const isBannedLease = ({ requester }: { requester: string }): boolean => ban.peers.includes(requester)

@@ -36,8 +36,7 @@ export function privacyRoutes({ node, settings }: ApiContext) {
       c.json({ allowed: node.secrets.allow(c.req.valid('json').allow) })
     )
     .put('/', accept('json', PrivacyChangeSchema), async (c) => {
-      const { only } = c.req.valid('json')
-      node.people.checkRule(only)
+      const only = node.people.checkRule(c.req.valid('json').only)
       startupSetting ??= structuredClone(
         settings.find(({ key, source }) => key === 'only' && (source === 'flag' || source === 'environment'))
       )

@@ -1,6 +1,7 @@
 /** Routes about this node as a provider, and about the providers in the network. */
 import { Hono } from 'hono'
 import { checkConfigPatch, configFileOf, patchConfigFile } from '../../../core/config/index.ts'
+import { entriesOfPerson, isPersonName } from '../../../core/offering/allowed.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { parseSetting } from '../../../core/config/setting.ts'
 import { shownValue } from '../../../core/config/options.ts'
@@ -31,7 +32,9 @@ export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
     .delete('/provider/deputies/:who', async (c) => c.json({ removed: await deputyHost.remove(c.req.param('who')) }))
     .get('/provider', (c) => c.json(node.provider.view()))
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
-      const { save, ...patch } = c.req.valid('json')
+      const { save, allow, ...others } = c.req.valid('json')
+      const entriesOf = (word: string) => (isPersonName(word) ? entriesOfPerson(node.people.findVerified(word)) : word)
+      const patch = { ...others, ...(allow && { allow: allow.flatMap(entriesOf) }) }
       const changed = savedOffer(patch)
       const file = save === true ? configFileOf((await node.status()).dataDir) : undefined
       // Validate first, so that a rejected request changes nothing. Numbers that are not saved may be outside the

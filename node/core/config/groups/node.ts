@@ -1,3 +1,4 @@
+import { MACHINE_NAME } from '../../text/peer-id.ts'
 import { optional, setting } from '../definition.ts'
 import * as kinds from '../kinds.ts'
 import { defaultDataDir } from '../paths.ts'
@@ -37,14 +38,10 @@ export const node = {
     description: 'Log level for standard error'
   }),
   name: setting<string>({
-    kind: kinds.text(
-      /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/,
-      '1 to 32 letters, digits, dots, dashes or underscores',
-      'NAME'
-    ),
+    kind: kinds.text(MACHINE_NAME, '1 to 32 letters, digits, dots, dashes or underscores', 'NAME'),
     // The default is not the hostname, which often contains the owner's name.
     default: '',
-    defaultText: "two words derived from the node's key",
+    defaultText: "a member's name on her first machine, or else two words derived from the node's key",
     topic: 'common',
     description: 'Display name, shown next to the peer ID; it does not have to be unique'
   }),

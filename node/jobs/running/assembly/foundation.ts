@@ -107,6 +107,8 @@ export async function openFoundation(
   config.hours = inputConfig.hours
   return {
     config,
+    /** Otherwise `config.name` is a default, which changes when this machine becomes a member. */
+    hasChosenName: inputConfig.name !== '',
     closedNetwork,
     projectKey,
     membership,

@@ -54,15 +54,9 @@ export class DatasetGuard implements DatasetRules {
     this.#options = options
   }
 
-  /**
-   * Returns the node's default `only` rule, which a new workload must store. Empty if the workload has its own rule,
-   * which is validated instead.
-   */
-  settingFor({ only }: PlannedJob): string {
+  rulesToStore({ only }: PlannedJob): { only?: string; setting: string } {
     const { people } = this.#options.parts
-    if (only === undefined) return settingToKeep(people)
-    people.checkRule(only)
-    return ''
+    return only === undefined ? { setting: settingToKeep(people) } : { only: people.checkRule(only), setting: '' }
   }
 
   /** Returns the restrictions that will apply to a workload's jobs. */

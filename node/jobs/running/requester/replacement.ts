@@ -6,6 +6,7 @@ import { isInAudience } from '../../../../protocol/requester/audience.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { machinesNamed, personsIn, severalMachinesText } from '../../people/names.ts'
 import type { ProviderQueryResult } from '../../node.ts'
 import { canReplaceInPlace } from '../../../../protocol/requester/running/amendment.ts'
 import { hasGivenUp } from '../../../../protocol/requester/running/recruit.ts'
@@ -23,7 +24,9 @@ export async function memberToReplace(
   const gang = gangOf(jobState)
   const members = gang?.members ?? []
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
-  const member = members.find(({ name, peer }) => name === provider || peer === provider)
+  const named = machinesNamed(provider, members, personsIn(contacts))
+  if (named.length > 1) throw refused(severalMachinesText(provider, named))
+  const [member] = named
   if (member === undefined)
     throw refused(
       `${provider} is not a provider of this job; its providers are ${members.map(({ name }) => name).join(', ')}`

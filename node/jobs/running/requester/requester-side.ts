@@ -16,7 +16,7 @@ import * as Job from '../../job.ts'
 import type { ProviderQueryResult, MapSource } from '../../node.ts'
 import { withVerdict } from '../../hazards.ts'
 import { packageChanges } from '../../package-changes.ts'
-import { rulesOfJob } from '../../people/audience-rules.ts'
+import { rulesOfJob, withTypedRule } from '../../people/audience-rules.ts'
 import { MembersError } from '../../members/errors.ts'
 import { listJobs } from '../../history/pages.ts'
 import { FailedProviders } from '../../history/past-failures.ts'
@@ -170,8 +170,8 @@ export class RequesterSide {
     // A workload waits instead, since a removal can be undone.
     const { isSelfRemoved, membership } = this.parts.managed
     if (isSelfRemoved && !isProvider && job.origin === undefined) throw new MembersError(membership?.problem ?? '')
-    const { contacts, only: setting, defaultRule, claimants } = people
-    const rules = rulesOfJob(job, { contacts, setting, defaultRule, self, isProvider, claimants })
+    const { contacts, only: setting, defaultRule, resolve } = people
+    const rules = rulesOfJob(job, { contacts, setting, defaultRule, self, isProvider, resolve })
     people.bindRules(rules)
     return rules
   }
@@ -232,7 +232,8 @@ export class RequesterSide {
   ): Promise<PriceRange[]> {
     this.parts.stopping.signal.throwIfAborted()
     const { priceInquiries: inquiries } = this.parts
-    return await quote(job, { inquiries, state: this.#state.requester, only: this.#rulesOf(job), audience })
+    const only = this.#rulesOf(withTypedRule(job, this.parts.people))
+    return await quote(job, { inquiries, state: this.#state.requester, only, audience })
   }
 
   async providers(needs: Requirements, options: ProviderSearch = {}): Promise<ProviderQueryResult> {

@@ -14,7 +14,7 @@ import type { SwarmNode } from '../../node.ts'
 import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
-import { settingToKeep } from '../../people/audience-rules.ts'
+import { settingToKeep, withTypedRule } from '../../people/audience-rules.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import type { EarlierJobs } from './earlier-jobs.ts'
 import { withInPlace } from '../../fields/in-place.ts'
@@ -41,10 +41,11 @@ export class Submitter {
   }
 
   /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
-  async submit(requested: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
+  async submit(typed: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
     const { earlier, node, rulesOf } = this.#options
     const { interpreter, files, convertedSets, datasetCopies, clock, self, stopping } = this.#parts
     stopping.signal.throwIfAborted()
+    const requested = withTypedRule(typed, this.#parts.people)
     // Reject an invalid provider restriction (`--only`) before any slow work.
     rulesOf(requested)
     const strict = resolveStrict(requested, this.#parts.config)

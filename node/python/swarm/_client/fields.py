@@ -49,7 +49,7 @@ class Fields(TypedDict, total=False):
     min_compute: str
     # also accept fake GPUs that providers advertise for testing
     accept_claimed: bool
-    # providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone,
+    # providers that may see the job: mine, friends, names of friends or members like anna,ben, attested, or anyone,
     # which shows strangers your paths (default: see `swarm only`)
     only: str
     # have providers delete the data, image, results, command and log after the job, and sign that they did
