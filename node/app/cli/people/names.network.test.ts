@@ -160,7 +160,7 @@ test.serial('a name means the same person or machine in every command', async (t
     removed.machines.map(({ peer }) => peer),
     [ben.peer]
   )
-  await t.throwsAsync(anna.machines.find('ben'), { message: /no machine is named ben/ })
+  t.like(await anna.machines.find('ben'), { peer: ben.peer })
   await t.throwsAsync(anna.memberAdmin.remove('tower'), { message: /no member is named tower/ })
 })
 
