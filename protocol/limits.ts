@@ -239,3 +239,7 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
   retentionMs: [0, MAX_RETENTION_MS]
 })
+
+/** How often a node repeats how many GPUs it holds, in a network that limits them, and for how long that counts. */
+export const GPUS_STATED_EVERY_MS = 60_000
+export const GPUS_STATED_FOR_MS = 200_000

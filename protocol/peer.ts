@@ -78,6 +78,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   scalars: 'requester',
   members: 'either:provider',
   syncStatus: 'either:provider',
+  gpusInUse: 'provider',
   speedNote: 'nobody',
   unitTime: 'nobody'
 })
@@ -237,8 +238,8 @@ function targetOf(state: PeerState, input: Input): Target {
 
 function messageTarget(state: PeerState, body: Message): Target {
   const route = ROUTES[body.type]
-  if (route === 'nobody' || !('job' in body)) return 'nobody'
-  if (route === 'requester' || route === 'provider') return route
+  if (route === 'nobody' || route === 'requester' || route === 'provider') return route
+  if (!('job' in body)) return 'nobody'
   if (route === 'refusal')
     return body.type === 'refusal' && PROVIDER_REQUESTS.includes(body.of) ? 'provider' : 'requester'
   const isKnownToRequester = state.requester.jobs[body.job] !== undefined

@@ -36,7 +36,10 @@ export interface ProviderSettings extends ChargeSettings {
   banned?: PeerId[]
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
+  /** The longest lease. Read it with `maxTermOf`, since the network's limit can replace it. */
   maxTermMs: number
+  /** What the admins of a managed network have set. Default: no limits. */
+  limits?: NetworkLimits
   /** Caps how long a job keeps its units while its requester is offline. 0 or absent: no cap. */
   maxOrphanMs?: number
   maxArchiveBytes: number
@@ -111,6 +114,26 @@ export interface ProviderSettings extends ChargeSettings {
   pool?: PoolPolicy
   /** Why the pool cannot start providers, if the cause is outside the cluster, such as a revoked join token. */
   poolProblem?: string
+}
+
+export interface NetworkLimits {
+  /** How many GPUs one user may hold at a time, at all providers together. */
+  gpus?: number
+  /** The users with another limit, as `memberNames` has them. */
+  gpusByUser?: Readonly<Record<string, number | 'none'>>
+  /** Replaces the provider's `maxTermMs`. Absent if its owner has set that herself. */
+  maxTermMs?: number
+  /** The nodes of this machine's owner, which have no limits here. */
+  exempt: readonly PeerId[]
+}
+
+/** The longest lease that a requester gets here. */
+export function maxTermOf({ maxTermMs, limits }: ProviderSettings, requester: PeerId): number {
+  return limits?.maxTermMs === undefined || limits.exempt.includes(requester) ? maxTermMs : limits.maxTermMs
+}
+
+export function limitsGpus({ limits }: ProviderSettings): boolean {
+  return limits?.gpus !== undefined || Object.values(limits?.gpusByUser ?? {}).some((gpus) => gpus !== 'none')
 }
 
 /** A period in which jobs may run (wall clock). Without `endsAt`, it has no end. */

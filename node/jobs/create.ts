@@ -17,7 +17,7 @@ import { openRecords } from './running/assembly/records.ts'
 import { openWallet } from './running/assembly/wallet.ts'
 import { Deleter } from './running/deletion/deleter.ts'
 import { startUpkeep } from './running/upkeep.ts'
-import type { Config } from '../core/config/index.ts'
+import type { Config, LoadedConfig } from '../core/config/index.ts'
 import { isOverwritten } from './running/requester/results/replaced-download.ts'
 import { createDataNode } from '../files/data/data-node.ts'
 import { progressIn } from '../files/data/progress.ts'
@@ -77,6 +77,8 @@ import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
   config: Config
+  /** Where each setting comes from. Default: the owner has set none. */
+  sources?: LoadedConfig['sources']
   version: string
   /** Reports why the start takes long. */
   onSlowStart?: (notice: string) => void
@@ -421,6 +423,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     measured,
     settings,
     confinementProblem: options.confinementProblem,
+    hasOwnMaxTerm: (options.sources?.maxTermMs ?? 'default') !== 'default',
     alerts,
     audit,
     tokens,

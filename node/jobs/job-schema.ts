@@ -136,6 +136,7 @@ const WaitingSchema = z.object({
       resource: z.enum(['gpu', 'cpu']),
       jobs: Count.describe('how many jobs wait there for this resource, including this one'),
       backfillMs: BackfillMs,
+      gpuLimit: Count.optional().describe("set if the job waits for the network's limit on its user's GPUs"),
       place: Count.optional().describe('1 if this job is next; absent if reputation or a lottery decides')
     })
     .optional()

@@ -77,7 +77,7 @@ const ReportedJobSchema = z.object({
   ...all(Span, 'maxTimeMs', 'ageMs'),
   leftMs: Span.optional().describe('absent if it waits'),
   yielded: z.array(Count).max(MAX_ROWS).optional().describe('the GPUs that maps are expected to return for it'),
-  ...all(z.boolean().optional(), 'isReserved', 'isService', 'isYielding'),
+  ...all(z.boolean().optional(), 'isReserved', 'isService', 'isYielding', 'isLimited'),
   backfillMs: Span.optional()
 })
 
@@ -151,6 +151,7 @@ const QueueJobSchema = z.object({
   needsConfirmation: z.literal(true).optional().describe('for an own job that waits for its plan to be confirmed'),
   givesUpAt: Count.optional().describe('for an own waiting job: when its `--wait` ends'),
   isYielding: z.literal(true).optional().describe("a map's worker, which returns its units to jobs that go before it"),
+  isLimited: z.literal(true).optional().describe("it waits for the network's limit on its user's GPUs"),
   isReserved: z.boolean().describe('whether providers keep GPUs for this waiting job'),
   backfillMs: Count.optional().describe('for an own job: it would start now with at most this time limit'),
   machines: z

@@ -107,6 +107,7 @@ export const ProviderSchema = z.object({
     .describe('set while it is paused or outside its hours'),
   hours: z.string().optional().describe('the setting `hours`; absent if it always accepts jobs'),
   endIdleMs: z.number().optional().describe('the setting `endIdleMs`; absent if idle jobs are never ended'),
+  networkMaxTermMs: Count.optional().describe("the network's limit, which replaces `maxTermMs` for others' jobs"),
   dataHosts: z.array(z.string()).describe('the setting `dataHosts`'),
   pool: PoolSchema.optional().describe('set if this node is a pool; `settings` then describes one of its providers')
 })

@@ -1837,6 +1837,9 @@ export namespace swarm {
         /** Turn claimInMs. */
         claimInMs?: (number|null);
 
+        /** Turn adds. */
+        adds?: (number|null);
+
         /**
          * Encodes the specified Turn message. Does not implicitly {@link swarm.Turn.verify|verify} messages.
          * @param message Turn message or plain object to encode
@@ -1887,12 +1890,86 @@ export namespace swarm {
             /** Turn claimInMs */
             claimInMs?: (number|null);
 
+            /** Turn adds */
+            adds?: (number|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Turn. */
         type $Shape = swarm.Turn.$Properties;
+    }
+
+    /**
+     * Properties of a GpusInUse.
+     * @deprecated Use swarm.GpusInUse.$Properties instead.
+     */
+    interface IGpusInUse extends swarm.GpusInUse.$Properties {
+    }
+
+    /** Represents a GpusInUse. */
+    class GpusInUse {
+
+        /**
+         * Constructs a new GpusInUse.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.GpusInUse.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** GpusInUse gpus. */
+        gpus: number;
+
+        /**
+         * Encodes the specified GpusInUse message. Does not implicitly {@link swarm.GpusInUse.verify|verify} messages.
+         * @param message GpusInUse message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.GpusInUse.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a GpusInUse message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.GpusInUse & swarm.GpusInUse.$Shape} GpusInUse
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.GpusInUse & swarm.GpusInUse.$Shape;
+
+        /**
+         * Creates a plain object from a GpusInUse message. Also converts values to other types if specified.
+         * @param message GpusInUse
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.GpusInUse, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this GpusInUse to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace GpusInUse {
+
+        /** Properties of a GpusInUse. */
+        interface $Properties {
+
+            /** GpusInUse gpus */
+            gpus?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a GpusInUse. */
+        type $Shape = swarm.GpusInUse.$Properties;
     }
 
     /**
@@ -2830,6 +2907,9 @@ export namespace swarm {
         /** QueuePlace place. */
         place?: (number|null);
 
+        /** QueuePlace gpuLimit. */
+        gpuLimit?: (number|null);
+
         /**
          * Encodes the specified QueuePlace message. Does not implicitly {@link swarm.QueuePlace.verify|verify} messages.
          * @param message QueuePlace message or plain object to encode
@@ -2873,6 +2953,9 @@ export namespace swarm {
 
             /** QueuePlace place */
             place?: (number|null);
+
+            /** QueuePlace gpuLimit */
+            gpuLimit?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3444,6 +3527,9 @@ export namespace swarm {
         /** Award groupList. */
         groupList?: (string|null);
 
+        /** Award wouldHold. */
+        wouldHold?: (number|null);
+
         /**
          * Encodes the specified Award message. Does not implicitly {@link swarm.Award.verify|verify} messages.
          * @param message Award message or plain object to encode
@@ -3514,6 +3600,9 @@ export namespace swarm {
 
             /** Award groupList */
             groupList?: (string|null);
+
+            /** Award wouldHold */
+            wouldHold?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -10279,6 +10368,12 @@ export namespace swarm {
         /** MemberRecord discarded. */
         discarded: Uint8Array[];
 
+        /** MemberRecord rule. */
+        rule?: (string|null);
+
+        /** MemberRecord value. */
+        value?: (string|null);
+
         /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link swarm.MemberRecord.verify|verify} messages.
          * @param message MemberRecord message or plain object to encode
@@ -10367,6 +10462,12 @@ export namespace swarm {
 
             /** MemberRecord discarded */
             discarded?: (Uint8Array[]|null);
+
+            /** MemberRecord rule */
+            rule?: (string|null);
+
+            /** MemberRecord value */
+            value?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -3662,12 +3662,19 @@ Turn.prototype.queuedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.sinceAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.inUse = 0;
 Turn.prototype.claimInMs = null;
+Turn.prototype.adds = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Turn.prototype, "_claimInMs", {
 get: $util.oneOfGetter($oneOfFields = ["claimInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Turn.prototype, "_adds", {
+get: $util.oneOfGetter($oneOfFields = ["adds"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3686,6 +3693,8 @@ if (message.inUse != null && $Object.hasOwnProperty.call(message, "inUse") && me
 writer.uint32(24).uint32(message.inUse);
 if (message.claimInMs != null && $Object.hasOwnProperty.call(message, "claimInMs"))
 writer.uint32(32).uint64(message.claimInMs);
+if (message.adds != null && $Object.hasOwnProperty.call(message, "adds"))
+writer.uint32(48).uint32(message.adds);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3753,6 +3762,13 @@ message.claimInMs = reader.uint64();
 message._claimInMs = "claimInMs";
 continue;
 }
+case 6: {
+if (wireType !== 0)
+break;
+message.adds = reader.uint32();
+message._adds = "adds";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3814,6 +3830,8 @@ else if (typeof message.claimInMs === "number")
 object.claimInMs = options.longs === $String ? $String(message.claimInMs) : message.claimInMs;
 else
 object.claimInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.claimInMs) : options.longs === $Number ? new $util.LongBits(message.claimInMs.low >>> 0, message.claimInMs.high >>> 0).toNumber(true) : message.claimInMs;
+if (message.adds != null && $Object.hasOwnProperty.call(message, "adds"))
+object.adds = message.adds;
 return object;
 };
 
@@ -3822,6 +3840,107 @@ return Turn.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Turn;
+})();
+
+swarm.GpusInUse = (function() {
+
+const GpusInUse = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+GpusInUse.prototype.gpus = 0;
+
+GpusInUse.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.gpus != null && $Object.hasOwnProperty.call(message, "gpus") && message.gpus !== 0)
+writer.uint32(8).uint32(message.gpus);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+GpusInUse.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.GpusInUse();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.gpus = value;
+else
+delete message.gpus;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+GpusInUse.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults)
+object.gpus = 0;
+if (message.gpus != null && $Object.hasOwnProperty.call(message, "gpus"))
+object.gpus = message.gpus;
+return object;
+};
+
+GpusInUse.prototype.toJSON = function() {
+return GpusInUse.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return GpusInUse;
 })();
 
 swarm.HeldVolume = (function() {
@@ -5713,12 +5832,19 @@ this[keys[i]] = properties[keys[i]];
 
 QueuePlace.prototype.jobs = 0;
 QueuePlace.prototype.place = null;
+QueuePlace.prototype.gpuLimit = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(QueuePlace.prototype, "_place", {
 get: $util.oneOfGetter($oneOfFields = ["place"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(QueuePlace.prototype, "_gpuLimit", {
+get: $util.oneOfGetter($oneOfFields = ["gpuLimit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5733,6 +5859,8 @@ if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs") && mess
 writer.uint32(8).uint32(message.jobs);
 if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
 writer.uint32(16).uint32(message.place);
+if (message.gpuLimit != null && $Object.hasOwnProperty.call(message, "gpuLimit"))
+writer.uint32(24).uint32(message.gpuLimit);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5782,6 +5910,13 @@ message.place = reader.uint32();
 message._place = "place";
 continue;
 }
+case 3: {
+if (wireType !== 0)
+break;
+message.gpuLimit = reader.uint32();
+message._gpuLimit = "gpuLimit";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5813,6 +5948,8 @@ if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs"))
 object.jobs = message.jobs;
 if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
 object.place = message.place;
+if (message.gpuLimit != null && $Object.hasOwnProperty.call(message, "gpuLimit"))
+object.gpuLimit = message.gpuLimit;
 return object;
 };
 
@@ -6726,6 +6863,7 @@ Award.prototype.round = null;
 Award.prototype.payment = null;
 Award.prototype.payer = null;
 Award.prototype.groupList = null;
+Award.prototype.wouldHold = null;
 
 let $oneOfFields;
 
@@ -6753,6 +6891,12 @@ get: $util.oneOfGetter($oneOfFields = ["groupList"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Award.prototype, "_wouldHold", {
+get: $util.oneOfGetter($oneOfFields = ["wouldHold"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Award.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -6774,6 +6918,8 @@ if (message.archive != null && $Object.hasOwnProperty.call(message, "archive"))
 $root.swarm.Blob.encode(message.archive, writer.uint32(50).fork(), _depth + 1).ldelim();
 if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && message.trace !== "")
 writer.uint32(58).string(message.trace);
+if (message.wouldHold != null && $Object.hasOwnProperty.call(message, "wouldHold"))
+writer.uint32(64).uint32(message.wouldHold);
 if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
 writer.uint32(480).uint32(message.round);
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
@@ -6900,6 +7046,13 @@ message.groupList = reader.stringVerify();
 message._groupList = "groupList";
 continue;
 }
+case 8: {
+if (wireType !== 0)
+break;
+message.wouldHold = reader.uint32();
+message._wouldHold = "wouldHold";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -6957,6 +7110,8 @@ if (message.archive != null && $Object.hasOwnProperty.call(message, "archive"))
 object.archive = $root.swarm.Blob.toObject(message.archive, options, _depth + 1);
 if (message.trace != null && $Object.hasOwnProperty.call(message, "trace"))
 object.trace = message.trace;
+if (message.wouldHold != null && $Object.hasOwnProperty.call(message, "wouldHold"))
+object.wouldHold = message.wouldHold;
 if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
 object.round = message.round;
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
@@ -19613,6 +19768,8 @@ MemberRecord.prototype.role = "";
 MemberRecord.prototype.appointment = null;
 MemberRecord.prototype.sequence = null;
 MemberRecord.prototype.discarded = $util.emptyArray;
+MemberRecord.prototype.rule = null;
+MemberRecord.prototype.value = null;
 
 let $oneOfFields;
 
@@ -19625,6 +19782,18 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(MemberRecord.prototype, "_sequence", {
 get: $util.oneOfGetter($oneOfFields = ["sequence"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(MemberRecord.prototype, "_rule", {
+get: $util.oneOfGetter($oneOfFields = ["rule"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(MemberRecord.prototype, "_value", {
+get: $util.oneOfGetter($oneOfFields = ["value"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -19674,6 +19843,10 @@ writer.uint32(128).uint32(message.sequence);
 if (message.discarded != null && message.discarded.length)
 for (let i = 0; i < message.discarded.length; ++i)
 writer.uint32(138).bytes(message.discarded[i]);
+if (message.rule != null && $Object.hasOwnProperty.call(message, "rule"))
+writer.uint32(146).string(message.rule);
+if (message.value != null && $Object.hasOwnProperty.call(message, "value"))
+writer.uint32(154).string(message.value);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -19851,6 +20024,20 @@ message.discarded = [];
 message.discarded.push(reader.bytes());
 continue;
 }
+case 18: {
+if (wireType !== 2)
+break;
+message.rule = reader.stringVerify();
+message._rule = "rule";
+continue;
+}
+case 19: {
+if (wireType !== 2)
+break;
+message.value = reader.stringVerify();
+message._value = "value";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -19962,6 +20149,10 @@ object.discarded = $Array(message.discarded.length);
 for (let j = 0; j < message.discarded.length; ++j)
 object.discarded[j] = options.bytes === $String ? $util.base64.encode(message.discarded[j], 0, message.discarded[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.discarded[j]) : message.discarded[j];
 }
+if (message.rule != null && $Object.hasOwnProperty.call(message, "rule"))
+object.rule = message.rule;
+if (message.value != null && $Object.hasOwnProperty.call(message, "value"))
+object.value = message.value;
 return object;
 };
 

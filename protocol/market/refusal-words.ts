@@ -1,5 +1,5 @@
 /** User-facing text for refusals. Messages and the API keep the protocol's codes and fields. */
-import { RefusalCode } from '../messages/messages.ts'
+import { GPU_LIMIT_FIELD, RefusalCode } from '../messages/messages.ts'
 import { ownValue } from '../own-value.ts'
 import type { RefusalExample } from '../fit/mismatch.ts'
 import { FIELD_LABELS } from '../fit/nvidia.ts'
@@ -14,6 +14,7 @@ const LABELS: Readonly<Record<string, string>> = Object.freeze({
   [RefusalCode.claimed]: 'claimed GPUs',
   [RefusalCode.cpus]: 'CPU cores',
   [RefusalCode.term]: 'time limit',
+  [RefusalCode.limit]: 'GPU limit',
   [RefusalCode.archive]: 'upload size',
   [RefusalCode.hub]: 'model hub',
   [RefusalCode.egress]: 'internet',
@@ -57,6 +58,7 @@ export function rewordMismatch({ example, mismatch }: RefusalExample): string {
   // The example of a labeled field is already in the user's words.
   if (field === '' || Object.hasOwn(FIELD_LABELS, field)) return example
   if (HIDDEN_FIELDS.has(field)) return ''
+  if (field === GPU_LIMIT_FIELD) return `needs ${asked} ${asked === '1' ? 'GPU' : 'GPUs'}, and your limit is ${have}`
   if (asked === '' || field === 'runtime') return have
   return `needs ${ownValue(VALUE_PREFIXES, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`
 }

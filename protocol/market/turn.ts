@@ -1,5 +1,5 @@
 /** What requesters and providers agree on when they rank queued jobs (README, section 5.1). */
-import type { Requirements } from '../messages/messages.ts'
+import type { QueuePlace, Requirements } from '../messages/messages.ts'
 
 /** The waiting time that makes up for one GPU in use. */
 export const DAY_MS = 86_400_000
@@ -21,4 +21,8 @@ export function isSameKind(a: Requirements, b: Requirements): boolean {
  */
 export function restartsAge(ended: Requirements, queued: Requirements): boolean {
   return isSameKind(ended, queued) && sizeOf(ended) >= sizeOf(queued)
+}
+
+export function isSamePlace(a: QueuePlace, b: QueuePlace): boolean {
+  return a.jobs === b.jobs && a.place === b.place && a.gpuLimit === b.gpuLimit
 }

@@ -92,7 +92,7 @@ function full(body: Message): Message {
         largerGpuBusy: true,
         gpusLeft: 3,
         gpuCounts: [{ count: 1, isFree: true, startsInMs: 1 }],
-        queued: { line: 2, queue: { jobs: 2, place: 1 } },
+        queued: { line: 2, queue: { jobs: 2, place: 1, gpuLimit: 4 } },
         absence,
         payment
       }
@@ -102,7 +102,7 @@ function full(body: Message): Message {
         needs: fullNeeds(body.needs),
         asksPrice: true,
         isInquiry: true,
-        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4 }
+        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4, adds: 1 }
       }
     case 'refusal':
       return {
@@ -121,7 +121,7 @@ function full(body: Message): Message {
     case 'poolDemand':
       return { ...body, needs: fullNeeds(body.needs) }
     case 'award':
-      return { ...body, needs: fullNeeds(body.needs), round: 2, payment, payer: `0x${'4d'.repeat(20)}` }
+      return { ...body, needs: fullNeeds(body.needs), round: 2, wouldHold: 4, payment, payer: `0x${'4d'.repeat(20)}` }
     case 'commit':
       return fullCommit(body)
     case 'tunnelOffer':

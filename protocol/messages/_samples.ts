@@ -378,6 +378,7 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     lost: [{ peer: bob, cause: 'provider-lost', detail: 'silent for 10 s' }]
   },
   speedNote: speed,
+  gpusInUse: { type: 'gpusInUse', gpus: 3 },
   unitTime,
   free: { type: 'free', ...at },
   introduction,

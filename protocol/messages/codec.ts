@@ -110,6 +110,7 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
   speedNote: { id: 30, maxKib: 1, required: ['provider', 'family', 'gpus', 'stepsPerSecond'] },
   unitTime: { id: 31, maxKib: 3, required: ['units', 'commit', 'sinceAt', 'untilAt'] },
   free: { id: 32, maxKib: 1, required: ATTEMPT_FIELDS },
+  gpusInUse: { id: 42, maxKib: 1, required: [] },
   introduction: { id: 33, maxKib: 1, required: [...ATTEMPT_FIELDS, 'to', 'at', 'unitMs', 'expiresAt'] },
   introductionShown: {
     id: 34,

@@ -74,6 +74,14 @@ export interface Turn {
   inUse: number
   /** Asks the provider to have the units free after this time. Such an offer gets no response. */
   claimInMs?: number
+  /** Set if the job holds GPUs already, and seeks one more member: by how many `inUse` would grow. */
+  adds?: number
+}
+
+/** How many GPUs the sender's jobs hold. Sent to the members of a network that limits each person's GPUs. */
+export interface GpusInUse {
+  type: 'gpusInUse'
+  gpus: number
 }
 
 /** How a provider treats a job whose requester is offline. */
@@ -150,6 +158,7 @@ export const RefusalCode = {
   region: 'region',
   price: 'price',
   term: 'term',
+  limit: 'limit',
   archive: 'archive',
   disk: 'disk',
   environment: 'environment',
@@ -224,7 +233,12 @@ export interface QueuePlace {
    * requester's reputation entitles it to with priority).
    */
   place?: number
+  /** Set if the job waits because its user may hold only this many GPUs. It has no place then, and delays nobody. */
+  gpuLimit?: number
 }
+
+/** The `field` of a refusal that is due to the user's limit. `asked` are the job's GPUs, and `have` is the limit. */
+export const GPU_LIMIT_FIELD = 'gpuLimit'
 
 /** A job leaves a queue by refusing `free` with this `field`. Sent only to providers that reported a queue position. */
 export const LEAVES_QUEUE_FIELD = 'queue'
@@ -261,6 +275,8 @@ export interface Award extends AttemptRef {
   payment?: Payment
   /** The requester's wallet, if the lease is paid through a channel. */
   payer?: Address
+  /** In a network that limits GPUs: how many the requester holds if this and its other open Awards succeed. */
+  wouldHold?: number
 }
 
 /**

@@ -7,6 +7,7 @@ import type {
   Award,
   Bid,
   Free,
+  GpusInUse,
   JobOffer,
   LeaseGrant,
   Refusal,
@@ -48,6 +49,7 @@ export type Message =
   | Bid
   | Refusal
   | Free
+  | GpusInUse
   | Introduction
   | IntroductionShown
   | IntroductionUsed

@@ -27,6 +27,7 @@ import { Transition } from './transition.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
 import { reserveForWaiting } from './bidding/reservations.ts'
 import { QUEUE_POSITIONS_TIMER, sendQueuePositions, watchQueuePositions } from './bidding/places.ts'
+import { noteGpusInUse } from './bidding/gpu-limit.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
 import { reclaim, settleReclaims } from './reclaim/reclaim.ts'
@@ -83,6 +84,7 @@ function handle(transition: Transition, input: Input): LeaseKey[] {
 
 function receive(transition: Transition, message: Signed<Message>, via: 'gossip' | 'direct'): LeaseKey[] {
   const { body, from } = message
+  noteGpusInUse(transition, message)
   if (!('job' in body)) return []
   noteOwnEpochs(transition, message)
   const lease = leaseKey(body.job, body.attempt)

@@ -298,6 +298,8 @@ export interface ProviderLive {
   wallet?: WalletInfo | undefined
   /** Whether this node is in a private network. */
   isPrivate?: boolean
+  /** In a network that limits GPUs: how many each node last said that it holds, by its clock and by this one. */
+  gpusInUse?: Readonly<Record<PeerId, { gpus: number; issuedAt: number; mono: number }>>
 }
 
 /** The state of a provider. Only `apply` creates new ones; nothing changes an existing one. */

@@ -1,5 +1,6 @@
 /** Tracks a job's position (`place`) in the queues of busy providers (README, section 5.1). */
 import { MAX_WAITING, MAX_QUEUES } from '../limits.ts'
+import { isSamePlace } from '../market/turn.ts'
 import { refusal } from '../messages/make.ts'
 import {
   type JobId,
@@ -32,7 +33,9 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
   for (const [peer, { queue, closure }] of busy) {
     // A position at a closed provider says little about when the job starts.
     if (queue === undefined || closure !== undefined) continue
-    const { jobs, place = 0 } = queue
+    const { jobs, place = 0, gpuLimit } = queue
+    // Without this, the user would wonder why her job waits while GPUs are idle.
+    if (gpuLimit !== undefined) return { peer, resource, jobs: 1, gpuLimit }
     if (jobs < 1 || jobs > MAX_WAITING || place > jobs) continue
     const candidate: JobQueue = place > 0 ? { peer, resource, jobs, place } : { peer, resource, jobs }
     if (best === undefined || compareQueues(candidate, best) < 0) best = candidate
@@ -48,7 +51,7 @@ export function nextAt(state: RequesterState, id: JobId): PeerId[] {
   if (live === undefined || state.jobs[id]?.state !== JobState.waiting) return []
   return (live.awaited ?? []).filter((peer) => {
     const { queue, closure } = live.refused[peer] ?? {}
-    return closure === undefined && (queue?.place || queue?.jobs) === 1
+    return closure === undefined && queue?.gpuLimit === undefined && (queue?.place || queue?.jobs) === 1
   })
 }
 
@@ -87,7 +90,7 @@ export function onQueued(transition: Transition, job: Job, { from, body }: Signe
 }
 
 function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
-  return a.peer === b?.peer && a.jobs === b.jobs && a.place === b.place
+  return a.peer === b?.peer && isSamePlace(a, b)
 }
 
 /** Notifies providers that the job is no longer waiting, so that they dequeue it. Those in `except` know already. */

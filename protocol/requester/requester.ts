@@ -25,6 +25,8 @@ import { onCommitRefused, onCommitTimeout, onFormingTimeout, onLease, repeatComm
 import { onContacts, onJobRules } from './placing/contacts.ts'
 import * as finishing from './running/finishing.ts'
 import { forgetJob, forgottenRecord } from './forget.ts'
+import { GPUS_IN_USE_TIMER, stateGpusInUse, watchGpusInUse } from './limits/gpus-in-use.ts'
+import { limitsGpus } from '../provider-settings.ts'
 import { onIntroduction } from './introductions.ts'
 import { gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
@@ -98,6 +100,7 @@ export function createRequester(options: RequesterOptions) {
     ): Decision<RequesterState, RequesterRecord> {
       const transition = new Transition(state, at, context, reputation)
       handle(transition, input)
+      watchGpusInUse(transition, state)
       return transition
     }
   }
@@ -145,7 +148,8 @@ function onCommand(transition: Transition, command: Command): void {
       const { addrs, closedBy } = command.settings
       // A job may wait for this node's own machine to open.
       const offering = command.settings.offering || closedBy !== undefined
-      return transition.record({ type: 'requester/viewChanged', volatile: true, change: { addrs, offering } })
+      const change = { addrs, offering, hasGpuLimit: limitsGpus(command.settings) }
+      return transition.record({ type: 'requester/viewChanged', volatile: true, change })
     }
     case 'eraseJob':
     case 'endLeases':
@@ -274,6 +278,7 @@ function stateChangeFrom(report: Report, at: Moment): Partial<RequesterState> | 
 }
 
 function onTimer(transition: Transition, key: string): void {
+  if (key === GPUS_IN_USE_TIMER) return stateGpusInUse(transition)
   if (key === DEPOSITS_TIMER) return retryDeposits(transition)
   const { job: id = '', name } = parseTimerKey(key) ?? {}
   const job = transition.state.jobs[id]

@@ -238,6 +238,9 @@ export type RequesterState = ReturnType<typeof initialRequester> & {
   policy?: { monthlyLimit: Money | undefined; isPrivate: boolean }
   wallet?: WalletInfo | undefined
   trust?: TrustLimits
+  /** Whether the network limits each user's GPUs, and how many this node last said that it holds. */
+  hasGpuLimit?: boolean
+  statedGpus?: number
   /** The transient error that delays each channel's deposit, keyed by `channelKey`. */
   depositDelays?: Readonly<Record<string, string>>
   /** Whether the timer that polls channels is set. */

@@ -9,13 +9,24 @@ import type { Transition } from './transition.ts'
 const LEASED_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 
 /** The GPUs that this requester holds, or for a job without GPUs, its leases without GPUs. */
-export function unitsInUse({ jobs }: RequesterState, needs: Requirements): number {
-  return Object.values(jobs)
-    .filter(({ state, spec }) => LEASED_STATES.includes(state) && isSameKind(spec.needs, needs))
+export function unitsInUse(state: RequesterState, needs: Requirements): number {
+  return leasedUnits(Object.values(state.jobs).filter(({ spec }) => isSameKind(spec.needs, needs)))
+}
+
+export function leasedUnits(jobs: readonly Job[]): number {
+  return jobs
+    .filter(({ state }) => LEASED_STATES.includes(state))
     .reduce((sum, job) => {
       const { members = [], lost = {} } = gangOf(job) ?? {}
       return sum + members.flatMap(({ peer, units }) => (lost[peer] === undefined ? units : [])).length
     }, 0)
+}
+
+/** By how many GPUs a new member makes a running job grow. One that takes the place of a present member adds none. */
+export function addedGpus(job: Job): number {
+  const { needs } = job.spec
+  const missing = (needs.maxNodes === undefined ? sizeOf(needs) : Infinity) - leasedUnits([job])
+  return Math.max(0, Math.min(missing, sizeOf(needs, 1)))
 }
 
 /** Outside a private network, only a job that may claim has a turn, and it does not reveal what its requester holds. */
@@ -30,5 +41,6 @@ export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'tur
     if (hasRun && other.state !== JobState.waiting && restartsAge(other.spec.needs, needs))
       sinceAt = Math.max(sinceAt, other.endedAt ?? transition.at.wallMs)
   }
-  return { turn: { queuedAt: queuedAt(job), sinceAt, inUse: isPrivate ? unitsInUse(state, needs) : 0 } }
+  const adds = state.hasGpuLimit === true && LEASED_STATES.includes(job.state) && { adds: addedGpus(job) }
+  return { turn: { queuedAt: queuedAt(job), sinceAt, inUse: isPrivate ? unitsInUse(state, needs) : 0, ...adds } }
 }

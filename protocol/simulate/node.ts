@@ -152,6 +152,8 @@ export class SimNode implements Endpoint {
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
     if (this.#options.contacts !== undefined) this.setContacts(this.#options.contacts)
+    if (this.#options.settings.limits !== undefined)
+      this.input({ type: 'report', report: { type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true } })
     this.#options.extension?.start(this)
   }
 

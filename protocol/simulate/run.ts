@@ -7,6 +7,7 @@ import { createRng, type Rng } from '../rng.ts'
 import type { Ledger } from '../reputation/ledger.ts'
 import { type ClusterReport, SimCluster } from './cluster.ts'
 import { Kernel } from './kernel.ts'
+import { drawLimits } from './limits/scenario.ts'
 import { Network } from './network.ts'
 import { type NodeExtension, unfinishedItems, SimNode } from './node.ts'
 import { DoubleLeaseEvidence } from './double-leases.ts'
@@ -80,9 +81,13 @@ export interface RunReport {
 /** Runs the scenario of a seed to its end and checks it. The same seed always gives the same run. */
 export function simulate(seed: number, options: RunOptions): RunReport {
   const rng = createRng(seed)
-  const scenario = options.scenario ?? drawScenario(seed, rng.fork('scenario'), options.faulty, options.hash)
-  const run = new Run(scenario, rng, options)
+  const run = new Run(options.scenario ?? scenarioOf(seed, rng, options), rng, options)
   return run.execute()
+}
+
+function scenarioOf(seed: number, rng: Rng, { faulty, hash }: RunOptions): Scenario {
+  const scenario = drawScenario(seed, rng.fork('scenario'), faulty, hash)
+  return faulty ? drawLimits(rng.fork('limits'), scenario) : scenario
 }
 
 class Run {

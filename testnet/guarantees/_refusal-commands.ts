@@ -110,6 +110,11 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'network new': [['My.Lab', /My\.Lab/]],
   'network invite': [['ben', /not a managed network/]],
   'network remove': [['ben', /not a managed network/]],
+  'network limit': [
+    ['--gpus 2', /not a managed network/],
+    ['--gpus many', /--gpus/],
+    ['ben', /needs --gpus/]
+  ],
   'network admin add': [['ben --key train.py', /not a complete recovery key/]],
   'network admin remove': [['ben --key train.py', /not a complete recovery key/]],
   'network upgrade': [['', /only a private network/]],

@@ -91,6 +91,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'DELETE /v1/network/members/:who': [{ param: 'ben', error: NOT_MANAGED }],
   'PUT /v1/network/members/:who': [{ param: 'ben', error: NOT_MANAGED }],
   'POST /v1/network/admins': [{ body: { who: 'ben', isAdmin: true, recoveryKey: '' }, error: NOT_MANAGED }],
+  'PATCH /v1/network/limits': [{ body: { gpus: 2 }, error: NOT_MANAGED }],
   'POST /v1/network/charter': [{ body: { recoveryKey: 'cut', name: 'ben', members: [] }, error: /recovery key/ }],
   'POST /v1/network/upgrade': [{ body: { id: '0'.repeat(32) }, error: /only a private network/ }],
   'POST /v1/people/invitations': [{ body: { name: 'mallory', expiresAt: FUTURE }, error: /is banned/ }],

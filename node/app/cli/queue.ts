@@ -15,6 +15,7 @@ import {
   totalText,
   userText,
   userTotals,
+  LIMITED_NOTE,
   YIELDING_NOTE
 } from '../format/queue.ts'
 import { type ColumnOf, printTable, wrapped } from '../format/table.ts'
@@ -49,6 +50,7 @@ function printQueue({ out, err }: Output, queue: NetworkQueue): void {
   for (const line of giveUpLines(giveUpWarnings(queue))) err.line(err.colors.yellow(line))
   for (const line of confirmationHints(queue)) err.line(err.colors.yellow(line))
   if (jobs.some(({ isYielding }) => isYielding)) err.line(YIELDING_NOTE)
+  if (jobs.some(({ isLimited }) => isLimited)) err.line(LIMITED_NOTE)
   for (const line of [...backfillHints(queue), ...gapLines(queue)])
     err.line(err.isTerminal ? wrapped(line, err.width) : line)
   for (const machine of machines)

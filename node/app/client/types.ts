@@ -1028,6 +1028,8 @@ export interface JobState {
               jobs: number
               /** idle units are reserved; the job would start now with this time limit */
               backfillMs?: number | undefined
+              /** set if the job waits for the network's limit on its user's GPUs */
+              gpuLimit?: number | undefined
               /** 1 if this job is next; absent if reputation or a lottery decides */
               place?: number | undefined
             }
@@ -1930,6 +1932,8 @@ export interface ProviderState {
   hours?: string | undefined
   /** the setting `endIdleMs`; absent if idle jobs are never ended */
   endIdleMs?: number | undefined
+  /** the network's limit, which replaces `maxTermMs` for others' jobs */
+  networkMaxTermMs?: number | undefined
   /** the setting `dataHosts` */
   dataHosts: Array<string>
   /** set if this node is a pool; `settings` then describes one of its providers */
@@ -2433,6 +2437,8 @@ export interface Operations {
         givesUpAt?: number | undefined
         /** a map's worker, which returns its units to jobs that go before it */
         isYielding?: true | undefined
+        /** it waits for the network's limit on its user's GPUs */
+        isLimited?: true | undefined
         /** whether providers keep GPUs for this waiting job */
         isReserved: boolean
         /** for an own job: it would start now with at most this time limit */
@@ -4507,13 +4513,29 @@ export interface Operations {
       }>
       /** the decisions of a dropped admin that stay valid, the latest first */
       kept: Array<{
-        action: 'admitted' | 'removed'
+        action: 'admitted' | 'removed' | 'limited'
+        /** empty for everybody's limit */
         name: string
+        /** what `limited` has set */
+        limit?:
+          | {
+              rule: 'gpus' | 'maxTimeMs'
+              value: number | 'none' | 'default'
+            }
+          | undefined
         at: number
       }>
       discarded: Array<{
-        action: 'admitted' | 'removed'
+        action: 'admitted' | 'removed' | 'limited'
+        /** empty for everybody's limit */
         name: string
+        /** what `limited` has set */
+        limit?:
+          | {
+              rule: 'gpus' | 'maxTimeMs'
+              value: number | 'none' | 'default'
+            }
+          | undefined
         at: number
       }>
       /** removed machines that become members again */
@@ -4529,6 +4551,51 @@ export interface Operations {
         name: string
         /** what it calls itself; empty if unknown */
         machine: string
+      }>
+    }
+  }
+  /** Show the limits on each person's GPUs and on a job's time */
+  'GET /v1/network/limits': {
+    answer: {
+      /** how many GPUs one person may hold at a time */
+      gpus: number | 'none'
+      /** the longest time limit of a job */
+      maxTimeMs: number | 'none'
+      exceptions: Array<{
+        name: string
+        gpus: number | 'none'
+      }>
+      /** this node reaches no other member, so it may not know of later admissions and removals */
+      mayBeOutdated: boolean
+    }
+  }
+  /** Change the limits, as an admin */
+  'PATCH /v1/network/limits': {
+    body: {
+      /** the person whose exception `gpus` is */
+      name?: string | undefined
+      /** how many one person may hold at a time; `default` ends an exception */
+      gpus?: number | 'none' | 'default' | undefined
+      maxTimeMs?: number | 'none' | undefined
+    }
+    answer: {
+      /** how many GPUs one person may hold at a time */
+      gpus: number | 'none'
+      /** the longest time limit of a job */
+      maxTimeMs: number | 'none'
+      exceptions: Array<{
+        name: string
+        gpus: number | 'none'
+      }>
+      /** how many other machines have the change */
+      confirmed: number
+      /** an unreachable machine learns it from any informed member; an outdated one enforces nothing */
+      unconfirmed: Array<{
+        peer: string
+        name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
+        reason: 'unreachable' | 'outdated'
       }>
     }
   }
@@ -5932,10 +5999,18 @@ export interface Operations {
     answer: {
       /** each comes after those that its admin knew of */
       decisions: Array<{
-        action: 'admitted' | 'removed'
+        action: 'admitted' | 'removed' | 'limited'
+        /** empty for everybody's limit */
         name: string
+        /** what `limited` has set */
+        limit?:
+          | {
+              rule: 'gpus' | 'maxTimeMs'
+              value: number | 'none' | 'default'
+            }
+          | undefined
         at: number
-        /** peer IDs; empty for a removal that ended only invitations */
+        /** peer IDs; empty for a limit, and for a removal that ended only invitations */
         machines: Array<string>
         /** the admin's peer ID */
         by: string

@@ -59,6 +59,7 @@ export async function runDaemon(
     config.dataDir,
     createNode({
       config,
+      sources: loaded.sources,
       version: swarmVersion(),
       outside: openOutside(config),
       deputyHost,

@@ -52,6 +52,7 @@ export function queuedText(job: JobView): string | undefined {
   if (phase !== 'waiting' || waiting === undefined) return undefined
   const { queue, busy, closed, outdated } = waiting
   if (outdated !== undefined && outdated.length >= busy) return 'waiting for swarm update'
+  if (queue?.gpuLimit !== undefined) return 'waiting, at GPU limit'
   if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`
   if (queue !== undefined) return `waiting, ${queue.jobs} in queue`
   if (closed !== undefined && closed.paused + closed.outsideHours === busy)

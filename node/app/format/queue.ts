@@ -14,6 +14,8 @@ const UNKNOWN_TEXTS = {
 
 export const YIELDING_NOTE = "yielding: a map's worker, which returns its GPUs to jobs that go before it"
 
+export const LIMITED_NOTE = 'at limit: the job waits until its user holds fewer GPUs; see `swarm network limit`'
+
 export function userText(job: QueueJob): string {
   if (job.own !== undefined) return 'you'
   const name = peerText(nameOf(job)).trim()
@@ -32,9 +34,10 @@ function nameOf({ user, member, hosted }: QueueJob): string {
   return (hosted.isVerified ? hosted.user : user || hosted.user) ?? shortPeer(hosted.requester)
 }
 
-export function stateText({ state, isReserved, isYielding, needsConfirmation }: QueueJob): string {
+export function stateText({ state, isReserved, isYielding, isLimited, needsConfirmation }: QueueJob): string {
   if (needsConfirmation === true) return 'to confirm'
   if (isYielding === true) return 'yielding'
+  if (isLimited === true) return 'at limit'
   return isReserved ? 'reserved' : state
 }
 

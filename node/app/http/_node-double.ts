@@ -281,6 +281,8 @@ export function createNodeDouble(): NodeDouble {
     memberAdmin: {
       view: async () => ({ members: [], invitations: [], removed: [], mayBeOutdated: false }),
       decisions: () => [],
+      limits: async () => ({ gpus: 2, maxTimeMs: 'none', exceptions: [], mayBeOutdated: false }),
+      setLimits: async () => ({ gpus: 2, maxTimeMs: 'none', exceptions: [], confirmed: 0, unconfirmed: [] }),
       invite: () => 'swarm://member/lab#1',
       remove: async () => NO_MEMBERS_CHANGED,
       restore: async () => NO_MEMBERS_CHANGED,

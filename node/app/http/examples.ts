@@ -151,6 +151,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/limit': { body: { limit: { micro: 50_000_000, currency: 'USD' } } },
   'PATCH /v1/provider': { body: { hours: '22-8', priceMicroPerGpuHour: 250_000, save: true } },
   'POST /v1/provider/pause': { body: { forMs: 7_200_000 } },
+  'PATCH /v1/network/limits': { body: { gpus: 2, maxTimeMs: 172_800_000 } },
   'POST /v1/network/upgrade': { body: { id: '00112233445566778899aabbccddeeff' } },
   'GET /v1/wallet': { answer: WALLET },
   'PATCH /v1/wallet': { body: { chain: 'local', rpc: 'http://127.0.0.1:8545' }, answer: WALLET },

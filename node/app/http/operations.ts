@@ -335,6 +335,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'DELETE /v1/network/members/:who': ['Remove a person or one machine', members.MembersChangedSchema],
     'PUT /v1/network/members/:who': ['Undo a removal', members.MembersChangedSchema],
     'POST /v1/network/admins': ['Appoint or drop an admin with the recovery key', members.AdminsChangedSchema],
+    'GET /v1/network/limits': ["Show the limits on each person's GPUs and on a job's time", members.LimitsSchema],
+    'PATCH /v1/network/limits': ['Change the limits, as an admin', members.LimitsChangedSchema],
     'GET /v1/network/upgrade': ['Show what an upgrade to a managed network would change', members.UpgradePlanSchema],
     'POST /v1/network/charter': ['Make this network a managed one, as its admin', z.object({ id: z.string() }), 201],
     'POST /v1/network/upgrade': ["Follow another node's upgrade", z.object({ id: z.string() })]

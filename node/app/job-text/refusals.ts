@@ -5,7 +5,7 @@ import { SHARED_FOR_TRUSTED } from '../../../protocol/fit/features.ts'
 import { PRIVATE_INDEX } from '../../../protocol/fit/indexes.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
-import { ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
+import { GPU_LIMIT_FIELD, ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
@@ -36,7 +36,10 @@ const EXPLANATIONS: Record<
     field === 'job'
       ? 'does not run this job, because its owner refused it; ask the owner why, or use another machine'
       : `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${requesterPeer}`,
-  [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
+  [RefusalCode.busy]: (_, { field }) =>
+    field === GPU_LIMIT_FIELD
+      ? 'your other jobs leave too little of your GPU limit; stop one, or queue the job with --wait 1h'
+      : 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
   [RefusalCode.gpuMemory]: () => 'has GPUs with a different memory size; widen the range in --gpus, for example 24GB..',
@@ -55,6 +58,8 @@ const EXPLANATIONS: Record<
   [RefusalCode.price]: (_, _fields, refusal) =>
     obstacleIn(refusal, refusal.limitUnit) ?? 'is too expensive; raise or remove --max-price',
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
+  [RefusalCode.limit]: () =>
+    'the job is larger than the network allows one person; ask for fewer GPUs, or ask an admin to run: swarm network limit NAME --gpus N',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
     'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache',

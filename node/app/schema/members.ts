@@ -1,9 +1,10 @@
 /** Schemas of requests about a managed network. */
 import * as z from 'zod'
 import { keyOfPeer } from '../../../protocol/network/file-wire.ts'
-import { END_OF_TIME, MEMBER_NAME } from '../../../protocol/network/members/records.ts'
+import { END_OF_TIME, MAX_GPU_LIMIT, MEMBER_NAME } from '../../../protocol/network/members/records.ts'
 import { Count } from '../../core/schema.ts'
 import { NETWORK_ID } from '../../core/state/secrets-file.ts'
+import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import { nameKey } from '../../core/text/only.ts'
 
 const Name = z
@@ -22,6 +23,17 @@ export const AdminChangeSchema = z.object({
   discardSince: Count.optional().describe('discards what a dropped admin signed after this time'),
   dryRun: z.boolean().optional().describe('only reports what would change')
 })
+
+export const LimitChangeSchema = z
+  .strictObject({
+    name: z.string().min(1).max(128).optional().describe('the person whose exception `gpus` is'),
+    gpus: z
+      .union([Count.max(MAX_GPU_LIMIT), z.enum(['none', 'default'])])
+      .optional()
+      .describe('how many one person may hold at a time; `default` ends an exception'),
+    maxTimeMs: z.union([Count.min(MINUTE_MS).max(365 * DAY_MS), z.literal('none')]).optional()
+  })
+  .refine(({ gpus, maxTimeMs }) => (gpus ?? maxTimeMs) !== undefined, { error: 'give gpus or maxTimeMs' })
 
 export const FoundingSchema = z.object({
   recoveryKey: RecoveryKey,

@@ -13,7 +13,8 @@ export interface WaitingForBusy {
   calls: number
   pools?: AwaitedPool[] | undefined
   queue?:
-    | (Omit<JobQueue, 'place' | 'backfillMs'> & { place?: number | undefined; backfillMs?: number | undefined })
+    | (Pick<JobQueue, 'peer' | 'resource' | 'jobs'> &
+        Partial<Record<'place' | 'backfillMs' | 'gpuLimit', number | undefined>>)
     | undefined
 }
 
@@ -80,8 +81,14 @@ export function closedWaitText(waiting: WaitingForBusy | undefined): string {
   return `${waiting.busy} providers fit: ${states.join(', ')}${opening && `; one${opening}`}`
 }
 
+/** Why a job waits although GPUs may be idle. */
+export function limitWaitText(gpuLimit: number): string {
+  return `waits for your limit of ${gpuLimit} ${gpuLimit === 1 ? 'GPU' : 'GPUs'} at a time; it starts when your other jobs hold fewer`
+}
+
 function queueText(waiting: WaitingForBusy): string {
   const { busy, calls, queue } = waiting
+  if (queue?.gpuLimit !== undefined) return `queued: ${limitWaitText(queue.gpuLimit)}`
   const closedClause = closedWaitText(waiting)
   const [busyClause, freeSubject] =
     busy === 1 ? ['the only provider that fits is busy', 'it is'] : [`all ${busy} providers are busy`, 'one is']

@@ -79,6 +79,7 @@ function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
     state: 'waiting',
     queuedAt: since(parts),
     isReserved,
+    ...(parts.some(({ isLimited }) => isLimited) && { isLimited: true }),
     ...omitUndefined({ backfillMs }),
     machines: []
   }

@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto'
 import { fitsGpu, isGpu } from '../../../protocol/fit/units.ts'
 import { type JobId, NO_REQUIREMENTS, type PeerId, type Requirements } from '../../../protocol/messages/messages.ts'
+import { maxTermOf } from '../../../protocol/provider-settings.ts'
 import { claimsOf, limitMono, outlookOf } from '../../../protocol/provider/bidding/backfill.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { queuePositionsOf } from '../../../protocol/provider/bidding/places.ts'
@@ -31,8 +32,9 @@ export function requestersOf({ table, live: { queue } }: QueueView['state']): Se
 export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNames, 'agreedName'>): QueueReport {
   const { live, table } = view.state
   const { monoMs, wallMs } = view.at
-  if (live.settings === undefined) return { jobs: [] }
-  const { units, withheld = [], offering, offeredAgainAt, leasesEndAt, maxTermMs } = live.settings
+  const { settings } = live
+  if (settings === undefined) return { jobs: [] }
+  const { units, withheld = [], offering, offeredAgainAt, leasesEndAt } = settings
   const gpus = units.filter(isGpu)
   const gpuIds = [...gpus, ...withheld].map(({ unit }) => unit)
   const fitting = (needs: Requirements): number[] =>
@@ -42,7 +44,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const describe = ({ requester, job, needs }: Pick<Waiting, 'requester' | 'job' | 'needs'>) => ({
     id: rowIdOf(job),
     ...omitUndefined({ user: members.agreedName({ requester, job }, to), totalGpus: needs.totalGpus }),
-    maxTimeMs: span(Math.min(needs.termMs, maxTermMs))
+    maxTimeMs: span(Math.min(needs.termMs, maxTermOf(settings, requester)))
   })
 
   const leases = Object.values(table.leases).filter(({ phase }) => takesUnits(phase))
@@ -61,7 +63,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const claims = claimsOf(view).filter(({ needs }) => needs.gpus !== undefined)
   const queued = [...queuePositionsOf(view)]
   const waiting = queued.slice(0, MAX_ROWS).map(
-    ([entry, { place }]): ReportedJob => ({
+    ([entry, { place, gpuLimit }]): ReportedJob => ({
       ...describe(entry),
       nodes: entry.needs.nodes,
       count: entry.needs.gpus?.count ?? 0,
@@ -69,6 +71,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
       gpus: place === undefined ? [] : fitting(entry.needs),
       yielded: leases.filter((row) => yieldsTo(view, entry, row)).flatMap(held),
       ageMs: span(monoMs - entry.sinceMono),
+      ...(gpuLimit !== undefined && { isLimited: true }),
       ...(claims.some((claim) => isSameJob(claim, entry)) && { isReserved: true }),
       ...(offering && entry.requester === to && backfillOf(view, entry))
     })
@@ -81,7 +84,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
       opensInMs: offering ? 0 : offeredAgainAt && span(offeredAgainAt - wallMs),
       closesInMs: offering ? leasesEndAt && span(leasesEndAt - wallMs) : undefined
     }),
-    ...(offering && isWelcome(live.settings, to) && backfillOf(view, newJobOf(to, view.at)))
+    ...(offering && isWelcome(settings, to) && backfillOf(view, newJobOf(to, view.at)))
   }
 }
 

@@ -6,14 +6,16 @@ import {
   draftAppoint,
   draftDismiss,
   draftInvite,
+  draftLimit,
   draftRemove
 } from '../../../protocol/network/members/drafts.ts'
 import { MemberList } from '../../../protocol/network/members/list.ts'
 import {
-  type Admit,
+  type Decision,
+  type Limit,
+  LIMIT_RULES,
   MAX_ADMINS,
   MAX_LISTED,
-  type Remove,
   type SignedRecord,
   signRecord
 } from '../../../protocol/network/members/records.ts'
@@ -26,12 +28,21 @@ import { bootstrapAddresses } from '../../network/join-addresses.ts'
 import { idOfRecoveryKey, keyOfSeed } from '../../network/members/keys.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { confirmChange } from './confirmation.ts'
-import { memberDecisions } from './decisions.ts'
+import { limitDecision, memberDecisions } from './decisions.ts'
 import { MembersError } from './errors.ts'
+import { limitsView } from './limits.ts'
 import type { ManagedNetwork } from './managed-network.ts'
 import { personOf } from './membership.ts'
 import { readRecoveryKey } from './recovery-key.ts'
-import type { AdminsChanged, ChangedMachine, MemberDecision, MembersChanged, MembersView } from './schema.ts'
+import type {
+  AdminsChanged,
+  ChangedMachine,
+  LimitsChanged,
+  LimitsView,
+  MemberDecision,
+  MembersChanged,
+  MembersView
+} from './schema.ts'
 import { mayListBeOutdated, membersView } from './view.ts'
 
 export interface MemberAdminOptions {
@@ -51,6 +62,14 @@ export interface AdminChange {
   discardSince?: number | undefined
   /** Only reports what would change. */
   dryRun?: boolean | undefined
+}
+
+/** Rules that are absent stay as they are. */
+export interface LimitChange {
+  /** The person who gets an exception. */
+  name?: string | undefined
+  gpus?: Limit['value'] | undefined
+  maxTimeMs?: number | 'none' | undefined
 }
 
 /** A person or one machine, as a command names them. */
@@ -136,6 +155,33 @@ export class MemberAdmin {
     return report
   }
 
+  async limits(): Promise<LimitsView> {
+    const { managed } = this.#options
+    const mayBeOutdated = await mayListBeOutdated(managed)
+    return { ...limitsView(managed.gateOfMember().list.roll.limits), mayBeOutdated }
+  }
+
+  async setLimits(change: LimitChange): Promise<LimitsChanged> {
+    const { managed, p2p, now } = this.#options
+    const list = this.#listOfAdmin()
+    if (change.name !== undefined && change.maxTimeMs !== undefined)
+      throw new MembersError('the longest time is the same for everybody; set it without a name')
+    if (change.name === undefined && change.gpus === 'default')
+      throw new MembersError("`default` ends a person's exception; name her, or use `none` to lift everybody's limit")
+    // The record must come after those that other admins have signed, or it would not count.
+    await mayListBeOutdated(managed)
+    const subject = change.name === undefined ? { name: '' } : await this.#findSubject(list, change.name)
+    if ('peer' in subject)
+      throw new MembersError('a limit is for a person, with all her machines; use a NAME from `swarm network members`')
+    const drafts = LIMIT_RULES.flatMap((rule) => {
+      const value = change[rule]
+      return value === undefined ? [] : draftLimit(list, p2p.self, { rule, name: subject.name, value, madeAt: now() })
+    })
+    managed.publish(...drafts)
+    const { confirmed, unconfirmed } = await this.#report([], 0)
+    return { ...limitsView(list.roll.limits), confirmed, unconfirmed }
+  }
+
   /** Works on any node that has been a member, since a stolen admin may have removed all others. */
   async changeAdmins(change: AdminChange): Promise<AdminsChanged> {
     const { who, isAdmin, recoveryKey, discardSince = Infinity, dryRun = false } = change
@@ -164,13 +210,14 @@ export class MemberAdmin {
       throw new MembersError(`at most ${MAX_ADMINS} machines can be admins`)
     const decisions = roll.decisions.filter(({ body }) => !isAdmin && named.includes(body.by))
     // An admin's own admission stays, or she could neither be named nor removed afterwards.
-    const isDiscarded = ({ body }: SignedRecord<Admit | Remove>): boolean =>
+    const isDiscarded = ({ body }: SignedRecord<Decision>): boolean =>
       body.madeAt >= discardSince && !(body.kind === 'admit' && [...current, body.by].includes(body.key))
-    const describe = ({ body }: SignedRecord<Admit | Remove>): AdminsChanged['kept'][number] => ({
-      action: body.kind === 'admit' ? 'admitted' : 'removed',
-      name: body.name || (body.kind === 'remove' ? body.keys.map((peer) => personOf(roll, peer)).join(', ') : ''),
-      at: body.madeAt
-    })
+    const describe = ({ body }: SignedRecord<Decision>): AdminsChanged['kept'][number] => {
+      const at = body.madeAt
+      if (body.kind === 'limit') return { ...limitDecision(body), at }
+      if (body.kind === 'admit') return { action: 'admitted', name: body.name, at }
+      return { action: 'removed', name: body.name || body.keys.map((peer) => personOf(roll, peer)).join(', '), at }
+    }
     const drafts = isAdmin
       ? changed.map((peer) => draftAppoint(list, { key: peer, madeAt: now() }))
       : named.map((peer) => draftDismiss(list, { key: peer, madeAt: now() }, isDiscarded))

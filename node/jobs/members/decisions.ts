@@ -1,4 +1,5 @@
-/** Who admitted and removed whom in a managed network. The signed member list is the record, so nothing is stored. */
+/** Who admitted, removed and limited whom in a managed network. The signed member list is the record, so nothing is stored. */
+import type { Limit } from '../../../protocol/network/members/records.ts'
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import { personOf } from './membership.ts'
 import type { MemberDecision } from './schema.ts'
@@ -12,9 +13,14 @@ export function memberDecisions(roll: Roll): MemberDecision[] {
   const endedBy = Map.groupBy(endings, ({ id }) => id)
   return roll.decisions.toReversed().map(({ id, body }): MemberDecision => {
     if (body.kind === 'admit') return { action: 'admitted', name: body.name, machines: [body.key], ...signer(body) }
+    if (body.kind === 'limit') return { ...limitDecision(body), machines: [], ...signer(body) }
     const ended = (endedBy.get(id) ?? []).map(({ admit }) => admit.body)
     const invite = body.keys.map((key) => roll.invites.get(key)).find((each) => each !== undefined)
     const name = body.name || (ended[0]?.name ?? invite?.body.name ?? '')
     return { action: 'removed', name, machines: [...new Set(ended.map(({ key }) => key))], ...signer(body) }
   })
+}
+
+export function limitDecision({ name, rule, value }: Limit): Pick<MemberDecision, 'action' | 'name' | 'limit'> {
+  return { action: 'limited', name, limit: { rule, value } }
 }

@@ -1,5 +1,6 @@
 /** API schemas of managed networks. */
 import * as z from 'zod'
+import { LIMIT_RULES } from '../../../protocol/network/members/records.ts'
 import { Count } from '../../core/schema.ts'
 
 export const MembershipSchema = z.object({
@@ -54,10 +55,32 @@ export const MembersChangedSchema = z.object({
     .describe('an unreachable machine learns it from any informed member; an outdated one enforces nothing')
 })
 
-const DecisionSchema = z.object({ action: z.enum(['admitted', 'removed']), name: z.string(), at: Count })
+const LimitValue = z.union([Count, z.literal('none')])
+
+const CurrentLimitsSchema = z.object({
+  gpus: LimitValue.describe('how many GPUs one person may hold at a time'),
+  maxTimeMs: LimitValue.describe('the longest time limit of a job'),
+  exceptions: z.array(z.object({ name: z.string(), gpus: LimitValue }))
+})
+
+export const LimitsSchema = CurrentLimitsSchema.extend({ mayBeOutdated: MayBeOutdated })
+
+export const LimitsChangedSchema = CurrentLimitsSchema.extend(
+  MembersChangedSchema.pick({ confirmed: true, unconfirmed: true }).shape
+)
+
+const DecisionSchema = z.object({
+  action: z.enum(['admitted', 'removed', 'limited']),
+  name: z.string().describe("empty for everybody's limit"),
+  limit: z
+    .object({ rule: z.enum(LIMIT_RULES), value: z.union([LimitValue, z.literal('default')]) })
+    .optional()
+    .describe('what `limited` has set'),
+  at: Count
+})
 
 const MemberDecisionSchema = DecisionSchema.extend({
-  machines: z.array(z.string()).describe('peer IDs; empty for a removal that ended only invitations'),
+  machines: z.array(z.string()).describe('peer IDs; empty for a limit, and for a removal that ended only invitations'),
   ...SignerFields
 })
 
@@ -97,6 +120,8 @@ export const UpgradePlanSchema = z.object({
 
 export type Membership = z.infer<typeof MembershipSchema>
 export type MembersView = z.infer<typeof MembersSchema>
+export type LimitsView = z.infer<typeof LimitsSchema>
+export type LimitsChanged = z.infer<typeof LimitsChangedSchema>
 export type MemberDecision = z.infer<typeof MemberDecisionSchema>
 export type ChangedMachine = z.infer<typeof ChangedMachineSchema>
 export type MembersChanged = z.infer<typeof MembersChangedSchema>

@@ -7,6 +7,7 @@ import { until } from '../../network/p2p/_net.ts'
 import type { JobSubmission } from '../job.ts'
 import { areConnected, DAY_MS, foundLab, type Lab } from '../members/_lab.ts'
 import type { SwarmNode } from '../node.ts'
+import type { NodeOverrides } from '../running/assembly/overrides.ts'
 import { needs, type Stage, TestNetwork } from '../running/_network.ts'
 
 export type NetworkKind = 'open' | 'private' | 'managed'
@@ -23,10 +24,15 @@ export class Scene {
   lab: Lab | undefined
   #secret: Uint8Array | undefined
 
-  static async create(t: ExecutionContext, kind: NetworkKind, olgaRole: Role = 'requester'): Promise<Scene> {
+  static async create(
+    t: ExecutionContext,
+    kind: NetworkKind,
+    olgaRole: Role = 'requester',
+    overrides: NodeOverrides = {}
+  ): Promise<Scene> {
     const scene = new Scene()
     const clock: Clock = { ...systemClock, wallMs: () => Date.now() + scene.aheadMs }
-    scene.network = await TestNetwork.create(t, scene.stage, { clock })
+    scene.network = await TestNetwork.create(t, scene.stage, { clock, ...overrides })
     if (kind === 'private') scene.#secret = newSecret()
     if (kind === 'managed') scene.lab = await foundLab(scene.network, 'anna', 'provider')
     scene.anna = scene.lab?.admin ?? (await scene.add('anna'))

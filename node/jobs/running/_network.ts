@@ -273,7 +273,7 @@ export class TestNetwork {
   ): Promise<SwarmNode> {
     const bootstrap = [...this.nodes.values()].flatMap((node) => node.provider.view().settings.addrs.slice(0, 1))
     const { only = 'anyone', name: nodeName = name, ...otherFlags } = flags
-    const { config } = resolveConfig({
+    const { config, sources } = resolveConfig({
       flags: {
         dataDir: join(this.dir, name),
         ...omitUndefined({ name: nodeName || undefined }),
@@ -293,6 +293,7 @@ export class TestNetwork {
     const missing = role === 'provider' ? [] : ["this is a test's requester"]
     const node = await createNode({
       config,
+      sources,
       version: swarmVersion(),
       overrides: {
         host: { privileged: undefined, environment: undefined, resources: undefined, missing, swept: [] },

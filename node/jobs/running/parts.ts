@@ -76,6 +76,8 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   settings: ProviderSettings
   /** Why the node could not be confined, if it should have been. */
   confinementProblem: string | undefined
+  /** Whether the owner has set `--max-term`, which goes before the network's limit. */
+  hasOwnMaxTerm: boolean
   hosting: Hosting
   /** Warnings for the owner. */
   alerts: Pick<Alerts, 'views'>

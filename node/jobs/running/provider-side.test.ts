@@ -23,6 +23,7 @@ test('a new advert follows when the way in which this node is reached changes, a
       contacts: { mine: [] },
       expandAllowed: (allow: string[]) => allow
     },
+    managed: {},
     maintainers: { excludedExcept: () => [] },
     interpreter: {
       report() {},

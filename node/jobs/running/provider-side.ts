@@ -24,6 +24,7 @@ import type {
   ProviderPatch,
   ProviderView
 } from '../node.ts'
+import { limitsField } from '../members/limits.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { EVERYBODY, servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { needsConfinement, type StrangersRefused, strangersRefused } from '../../core/offering/confinement.ts'
@@ -78,12 +79,14 @@ export class ProviderSide implements Provider {
   /** Whether the owner wants this machine to be offered. */
   #isOfferEnabled: boolean
   #hasChosenName: boolean
+  #hasOwnMaxTerm: boolean
 
   constructor(parts: NodeParts) {
     this.#parts = parts
     const { dataDir, hours, overtime: overtimeMs, offer } = parts.config
     this.#isOfferEnabled = offer
     this.#hasChosenName = parts.hasChosenName
+    this.#hasOwnMaxTerm = parts.hasOwnMaxTerm
     const { jobsEndAt: lastAt, exitsAt } = lifetimeOf(parts.config) ?? {}
     this.#times = new OfferTimes({ file: join(dataDir, 'pause.json'), hours, overtimeMs, lastAt })
     this.#settings = { ...parts.settings, offering: false }
@@ -118,6 +121,7 @@ export class ProviderSide implements Provider {
         queue:
           queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...describeRequester(entry.requester) })),
         endIdleMs: this.#parts.config.endIdleMs,
+        networkMaxTermMs: state.provider.live.settings?.limits?.maxTermMs,
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
         isolation: this.#isolation,
@@ -171,6 +175,7 @@ export class ProviderSide implements Provider {
     checkChargeable(config, settings)
     people.checkAllowed(settings.allow?.filter((entry) => !this.#settings.allow.includes(entry)) ?? [])
     if (offering !== undefined) this.#isOfferEnabled = offering
+    if (settings.maxTermMs !== undefined) this.#hasOwnMaxTerm = true
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that components that start later see the same values as after a restart.
     Object.assign(config, omitUndefined(savedOffer(patch)))
@@ -317,13 +322,9 @@ export class ProviderSide implements Provider {
     const sharesWithAnyone = config.sharedDirs === 'anyone'
     this.#appliedAt = this.#parts.clock.wallMs()
     const schedule = { windows: this.#times.windows(this.#appliedAt), ...(closed && { closedBy: closed.by }) }
-    interpreter.input({
-      type: 'command',
-      command: {
-        type: 'setProvider',
-        settings: { ...effectiveSettings, ...schedule, ...names, sharesWithAnyone }
-      }
-    })
+    const named = { ...effectiveSettings, ...schedule, ...names, sharesWithAnyone }
+    const limits = limitsField(this.#parts.managed.roll, { self, settings: named, hasOwnMaxTerm: this.#hasOwnMaxTerm })
+    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: { ...named, ...limits } } })
     interpreter.report({ type: 'contacts', contacts })
     // Every connected peer sees the topics, which name the GPU models and the region.
     const mayShowTopics = contacts.isPrivate === true || advertAudience(effectiveSettings) === undefined

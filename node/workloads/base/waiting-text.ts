@@ -19,7 +19,7 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return job?.unpayable ?? ''
   if (job.waitsFor !== undefined) return waitsForText(job.waitsFor)
   if (poolWaitText(job.waiting) !== '') return poolWaitText(job.waiting)
-  if (job.waiting?.outdated !== undefined) return job.waiting.why
+  if (job.waiting?.outdated !== undefined || job.waiting?.queue?.gpuLimit !== undefined) return job.waiting.why
   if (job.waiting?.closed !== undefined) return priceProblemText(job.funnel) || job.waiting.why
   if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy))
     return priceProblemText(job.funnel) || unansweredText(job.funnel)

@@ -1,15 +1,14 @@
 /** Derives from the records of the recovery key who is an admin, and which records of admins are valid. */
 import type { PeerId } from '../../messages/messages.ts'
 import {
-  type Admit,
   type Appoint,
   type Charter,
+  type Decision,
   type Dismiss,
   type Invite,
   isByRecoveryKey,
   isKind,
   type RecordId,
-  type Remove,
   type SignedRecord
 } from './records.ts'
 
@@ -57,7 +56,7 @@ export class Admins {
     return this.#discarded.has(id)
   }
 
-  isValid({ id, body }: SignedRecord<Admit | Invite | Remove>): boolean {
+  isValid({ id, body }: SignedRecord<Invite | Decision>): boolean {
     if (this.#discarded.has(id)) return false
     if (this.#kept.has(id)) return true
     if (body.appointment === '') return (this.#chartered.get(body.by) ?? Infinity) <= body.version

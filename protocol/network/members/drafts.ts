@@ -5,10 +5,12 @@ import {
   type Admit,
   type Appoint,
   type Charter,
+  type Decision,
   type Dismiss,
   type Draft,
   type Invite,
   isByRecoveryKey,
+  type Limit,
   MAX_LISTED,
   MAX_SEQUENCE,
   type Remove,
@@ -55,6 +57,14 @@ export function draftRemove(
   return { kind: 'remove', ...remove, ...termOf(list, admin) }
 }
 
+export function draftLimit(
+  list: MemberList,
+  admin: PeerId,
+  limit: Pick<Limit, 'rule' | 'name' | 'value' | 'madeAt'>
+): Draft<Limit> {
+  return { kind: 'limit', ...limit, ...termOf(list, admin) }
+}
+
 /** The first record of a network. */
 export function draftCharter(admins: readonly PeerId[], madeAt: number): Draft<Charter> {
   return { kind: 'charter', madeAt, version: 1, admins: admins.map((peer) => ({ peer, since: 1 })), kept: [] }
@@ -65,13 +75,13 @@ export function draftAppoint({ roll }: MemberList, appoint: Pick<Appoint, 'key' 
 }
 
 /**
- * The machine's admissions and removals stay valid, unless `isDiscarded` selects them. Its invitations lapse, since
+ * The machine's admissions, removals and limits stay valid, unless `isDiscarded` selects them. Its invitations lapse, since
  * nobody can redeem them.
  */
 export function draftDismiss(
   { roll }: MemberList,
   dismiss: Pick<Dismiss, 'key' | 'madeAt'>,
-  isDiscarded: (record: SignedRecord<Admit | Remove>) => boolean = () => false
+  isDiscarded: (record: SignedRecord<Decision>) => boolean = () => false
 ): Draft<Dismiss> {
   const decisions = roll.decisions.filter(({ body }) => body.by === dismiss.key)
   const kept = decisions.filter((record) => !isDiscarded(record))

@@ -3,6 +3,7 @@ import {
   admit,
   copyOf,
   deliver,
+  dismiss,
   invite,
   KEYS,
   keyOf,
@@ -13,9 +14,9 @@ import {
   RECOVERY_KEY,
   remove
 } from './_lab.ts'
-import { draftAdmit, draftAppoint, draftCharter, draftDismiss } from './drafts.ts'
-import type { MemberList } from './list.ts'
-import { signRecord } from './records.ts'
+import { draftAdmit, draftAppoint, draftCharter, draftDismiss, draftLimit } from './drafts.ts'
+import { MemberList } from './list.ts'
+import { type Limit, type SignedRecord, type Signer, signRecord } from './records.ts'
 
 const anna = keyOf('anna')
 const ben = keyOf('ben')
@@ -74,4 +75,30 @@ test("a record with another's signature, or for another network, is ignored", (t
   ]
   t.deepEqual(list.merge(records), [])
   t.is(list.merge([signRecord(draft, anna, KEYS)]).length, 1, 'the forgery does not block the real record')
+})
+
+test('the latest limit counts in any order of delivery, and stays when its admin is dismissed', (t) => {
+  const limit = (list: MemberList, admin: Signer, name: string, value: Limit['value']): SignedRecord =>
+    publish(list, admin, draftLimit(list, admin.peer, { rule: 'gpus', name, value, madeAt: NOW }))
+  const annas = listWith(anna, ben)
+  limit(annas, anna, '', 2)
+  limit(annas, anna, 'eve', 4)
+  const bens = copyOf(annas)
+  limit(annas, anna, 'carl', 1)
+  limit(bens, ben, 'carl', 8)
+  limit(bens, ben, 'eve', 'default')
+  const bensLast = limit(bens, ben, '', 3)
+  limit(bens, carl, '', 'none')
+  deliver(annas, bens)
+  deliver(bens, annas)
+  t.deepEqual(annas.roll.limits, bens.roll.limits)
+  t.deepEqual([annas.roll.limits.gpus, ...annas.roll.limits.exceptions.keys()], [3, 'carl'])
+
+  dismiss(bens, ben)
+  t.deepEqual(bens.roll.limits, annas.roll.limits)
+  dismiss(annas, ben, ({ id }) => id === bensLast.id)
+  t.is(annas.roll.limits.gpus, 2)
+  const guests = new MemberList(KEYS)
+  deliver(annas, guests, false)
+  t.deepEqual(guests.roll.limits, annas.roll.limits, "a join token's machine applies them too")
 })

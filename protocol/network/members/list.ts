@@ -37,6 +37,7 @@ const KIND_ORDER: ReadonlyArray<RecordBody['kind']> = [
   'dismiss',
   'admit',
   'invite',
+  'limit',
   'revoke',
   'remove'
 ]

@@ -20,6 +20,7 @@ export const MAX_LISTED = 256
 export const MAX_OVERRIDES = 1024
 export const MAX_SEQUENCE = 2 ** 32 - 1
 export const MAX_KEPT_RECORDS = 50_000
+export const MAX_GPU_LIMIT = 100_000
 /** The same as for a friend's name. */
 export const MEMBER_NAME: RegExp = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 const TICKET_LABEL = /^[\w-]{1,64}$/
@@ -101,6 +102,22 @@ export interface Remove extends ByAdmin {
   keys: PeerId[]
 }
 
+export const LIMIT_RULES = ['gpus', 'maxTimeMs'] as const
+export type LimitRule = (typeof LIMIT_RULES)[number]
+
+/** Sets one of the network's limits. The latest record for a rule and a name counts. */
+export interface Limit extends ByAdmin {
+  kind: 'limit'
+  rule: LimitRule
+  /** The person who gets an exception, which only `gpus` has. Empty for everybody. */
+  name: string
+  /** `default` ends an exception. */
+  value: number | 'none' | 'default'
+}
+
+/** What stays valid when its admin is dismissed. */
+export type Decision = Admit | Remove | Limit
+
 export const TICKET_ROLES = ['provider', 'runner'] as const
 export type TicketRole = (typeof TICKET_ROLES)[number]
 
@@ -121,7 +138,7 @@ export interface Revoke extends Common {
   label: string
 }
 
-export type RecordBody = Charter | Appoint | Dismiss | Invite | Admit | Remove | Ticket | Revoke
+export type RecordBody = Charter | Appoint | Dismiss | Invite | Admit | Remove | Limit | Ticket | Revoke
 
 export interface SignedRecord<B extends RecordBody = RecordBody> {
   id: RecordId
@@ -172,8 +189,8 @@ export function isByRecoveryKey(record: SignedRecord): record is SignedRecord<Ch
   return ['charter', 'appoint', 'dismiss'].includes(record.body.kind)
 }
 
-export function isByAdmin(record: SignedRecord): record is SignedRecord<Invite | Admit | Remove> {
-  return ['invite', 'admit', 'remove'].includes(record.body.kind)
+export function isByAdmin(record: SignedRecord): record is SignedRecord<Invite | Decision> {
+  return ['invite', 'admit', 'remove', 'limit'].includes(record.body.kind)
 }
 
 /** @throws RangeError if the record is beyond the limits, so that no node would accept it */
@@ -188,7 +205,8 @@ export function signRecord<D extends Draft<RecordBody>>(
     by: signer.peer,
     kept: kept.map(bytesOfId),
     discarded: discarded.map(bytesOfId),
-    overrides: overrides.map(bytesOfId)
+    overrides: overrides.map(bytesOfId),
+    value: draft.kind === 'limit' ? String(draft.value) : null
   }
   const record = wire.MemberRecord.encode(fields).finish()
   const signature = signer.sign(signedBytes(id, record))
@@ -229,6 +247,11 @@ function isKey(text: string): boolean {
   return keyOfPeer(text) !== undefined
 }
 
+function limitValueOf(text: string): Limit['value'] | undefined {
+  if (text === 'none' || text === 'default') return text
+  return /^\d{1,15}$/.test(text) ? Number(text) : undefined
+}
+
 function bodyOf(fields: ReturnType<typeof wire.MemberRecord.decode>): RecordBody | undefined {
   const { kind, by, madeAt, version, name, key, keys, invitation, endsAt, label } = fields
   const isWithinLimits =
@@ -260,6 +283,14 @@ function bodyOf(fields: ReturnType<typeof wire.MemberRecord.decode>): RecordBody
     case 'remove':
       if (!keys.every(isKey) || (name !== '' && !MEMBER_NAME.test(name))) return undefined
       return { kind, by, madeAt, ...term, name, keys }
+    case 'limit': {
+      const rule = LIMIT_RULES.find((each) => each === fields.rule)
+      const value = limitValueOf(fields.value ?? '')
+      if (rule === undefined || value === undefined) return undefined
+      const isValid = name === '' ? value !== 'default' : rule === 'gpus' && MEMBER_NAME.test(name)
+      const isInRange = typeof value !== 'number' || (rule === 'gpus' ? value <= MAX_GPU_LIMIT : value > 0)
+      return isValid && isInRange ? { kind, by, madeAt, ...term, rule, name, value } : undefined
+    }
     case 'ticket': {
       const role = TICKET_ROLES.find((each) => each === fields.role)
       if (role === undefined || !isKey(key) || !TICKET_LABEL.test(label)) return undefined

@@ -1,7 +1,17 @@
-/** Derives from a member list's records who is a member, which invitations are open, and who was removed. */
+/** Derives from a member list's records who is a member, which invitations are open, who was removed, and the limits. */
 import type { PeerId } from '../../messages/messages.ts'
 import { Admins } from './admins.ts'
-import { type Admit, type Invite, isByAdmin, isKind, type Remove, type SignedRecord, type Ticket } from './records.ts'
+import {
+  type Admit,
+  type Decision,
+  type Invite,
+  isByAdmin,
+  isKind,
+  type Limit,
+  type Remove,
+  type SignedRecord,
+  type Ticket
+} from './records.ts'
 
 /** A machine in the network. */
 export interface Member {
@@ -12,6 +22,14 @@ export interface Member {
   admit: SignedRecord<Admit> | undefined
 }
 
+export interface Limits {
+  /** How many GPUs one person may hold at a time. */
+  gpus: number | 'none'
+  /** The persons with another limit. */
+  exceptions: ReadonlyMap<string, number | 'none'>
+  maxTimeMs: number | 'none'
+}
+
 export class Roll {
   readonly admins: Admins
   readonly members: ReadonlyMap<PeerId, Member>
@@ -20,8 +38,9 @@ export class Roll {
   readonly invites: ReadonlyMap<PeerId, SignedRecord<Invite>>
   /** The latest first. */
   readonly removals: ReadonlyArray<SignedRecord<Remove>>
-  /** The admissions and removals, the latest first. */
-  readonly decisions: ReadonlyArray<SignedRecord<Admit | Remove>>
+  /** The admissions, removals and limits, the latest first. */
+  readonly decisions: ReadonlyArray<SignedRecord<Decision>>
+  readonly limits: Limits
   /** The highest `sequence` of any record. */
   readonly sequence: number
   readonly #removalsByName: ReadonlyMap<string, Array<SignedRecord<Remove>>>
@@ -36,7 +55,10 @@ export class Roll {
     const revocations = records.filter((record) => isKind(record, 'revoke'))
     this.admins = new Admins(records)
     this.sequence = byAdmins[0]?.body.sequence ?? 0
-    this.decisions = byAdmins.filter((record) => isKind(record, 'admit') || isKind(record, 'remove'))
+    this.decisions = byAdmins.filter(
+      (record) => isKind(record, 'admit') || isKind(record, 'remove') || isKind(record, 'limit')
+    )
+    this.limits = limitsOf(byAdmins.filter((record) => isKind(record, 'limit')))
     this.admits = Map.groupBy(admits, ({ body }) => body.key)
     this.invites = new Map(invites.map((record) => [record.body.key, record]))
     this.removals = byAdmins.filter((record) => isKind(record, 'remove'))
@@ -122,8 +144,20 @@ export class Roll {
   }
 }
 
+/** @param records the latest first */
+function limitsOf(records: ReadonlyArray<SignedRecord<Limit>>): Limits {
+  const exceptions = new Map<string, number | 'none'>()
+  const limits: Limits = { gpus: 'none', exceptions, maxTimeMs: 'none' }
+  for (const { body } of records.toReversed()) {
+    if (body.value === 'default') exceptions.delete(body.name)
+    else if (body.name === '') limits[body.rule] = body.value
+    else exceptions.set(body.name, body.value)
+  }
+  return limits
+}
+
 /** Records without a sequence have only their signers' clocks. */
-function latestFirst(a: SignedRecord<Invite | Admit | Remove>, b: SignedRecord<Invite | Admit | Remove>): number {
+function latestFirst(a: SignedRecord<Invite | Decision>, b: SignedRecord<Invite | Decision>): number {
   const timeOf = ({ body }: typeof a): number => (body.sequence === 0 ? body.madeAt : 0)
   return b.body.sequence - a.body.sequence || timeOf(b) - timeOf(a) || (a.id < b.id ? -1 : 1)
 }

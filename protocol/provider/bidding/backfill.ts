@@ -6,8 +6,8 @@ import { isGpu } from '../../fit/units.ts'
 import { yieldsTo } from './precedence.ts'
 import { MAX_SLOTS_PER_REQUESTER, MAX_WAITING } from '../../limits.ts'
 import { isSameKind } from '../../market/turn.ts'
-import type { Refusal, Requirements } from '../../messages/messages.ts'
-import type { ProviderSettings } from '../../provider-settings.ts'
+import type { Refusal } from '../../messages/messages.ts'
+import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Reservation, Waiting } from '../queue-state.ts'
@@ -18,6 +18,7 @@ import { isClaimFresh, isFresh, isSameJob, queueOf, type QueueView, updateQueue 
 import { dayMsOf, inServingOrder, isTrusted, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
 import { largerJobsAhead } from './waiting-order.ts'
+import { isOverLimit } from './gpu-limit.ts'
 import { hoursProblem } from '../hours.ts'
 
 /** A claim that starts later than this keeps nothing free. */
@@ -38,7 +39,8 @@ export function claimsOf(view: QueueView): Waiting[] {
     (entry) => isFresh(view, entry) && entry.needs.gpus === undefined && !claims.some((each) => isSameJob(each, entry))
   )
   return [...claims.filter((claim) => isClaimFresh(view, claim)), ...implied].filter(
-    (claim) => !isAtSlotLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
+    (claim) =>
+      !isAtSlotLimit(view, claim) && !isOverLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
   )
 }
 
@@ -51,15 +53,15 @@ function settingsOf({ state }: QueueView): ProviderSettings {
   return state.live.settings as ProviderSettings
 }
 
-function termMs(view: QueueView, needs: Requirements): number {
-  return Math.min(needs.termMs, settingsOf(view).maxTermMs)
+function termMs(view: QueueView, { needs, requester }: Pick<Waiting, 'needs' | 'requester'>): number {
+  return Math.min(needs.termMs, maxTermOf(settingsOf(view), requester))
 }
 
 /** When a lease reaches its time limit, or can be evicted because its requester is away. */
 export function limitMono(view: QueueView, row: LeaseRow): number {
   const { monoMs } = view.at
   if (row.phase === LeasePhase.stopping) return monoMs
-  const termEndMono = (row.startedMono ?? row.heldMono) + termMs(view, row.needs)
+  const termEndMono = (row.startedMono ?? row.heldMono) + termMs(view, row)
   return Math.max(monoMs, Math.min(termEndMono, monoMs + orphanInMs(view, row)))
 }
 
@@ -69,13 +71,13 @@ function plannedEndMono(view: QueueView, entry: Waiting, row: LeaseRow): number 
   if (row.needs.isService === true) return Infinity
   // Small jobs without GPUs keep passing while older leases block this one anyway. That delays it by at most one round.
   const isOpenEnded = entry.needs.gpus === undefined && row.heldMono <= entry.sinceMono
-  return isOpenEnded ? view.at.monoMs + termMs(view, row.needs) : limitMono(view, row)
+  return isOpenEnded ? view.at.monoMs + termMs(view, row) : limitMono(view, row)
 }
 
 function takenAt(view: QueueView, entry: Waiting, mono: number): UnitInUse[] {
   const { monoMs } = view.at
   const reservations = queueOf(view).reservations.filter(
-    (each) => !each.isClaimed && !isSameJob(each, entry) && monoMs + termMs(view, each.needs) > mono
+    (each) => !each.isClaimed && !isSameJob(each, entry) && monoMs + termMs(view, each) > mono
   )
   return takenUnits(view, reservations, (row) => plannedEndMono(view, entry, row) <= mono)
 }
@@ -127,7 +129,7 @@ function backfillMs(view: QueueView, entry: Waiting, ahead: readonly Waiting[], 
 export function backfillRule(transition: Transition): (entry: Waiting, units: readonly UnitInUse[]) => boolean {
   let claims: Waiting[] | undefined
   return (entry, units) => {
-    if (isAtSlotLimit(transition, entry)) return true
+    if (isAtSlotLimit(transition, entry) || isOverLimit(transition, entry)) return true
     // A job that asks for a total of GPUs may want more than were reserved for it.
     const covers = (reserved: Reservation): boolean =>
       isSameJob(reserved, entry) && units.length <= reserved.units.length
@@ -137,7 +139,7 @@ export function backfillRule(transition: Transition): (entry: Waiting, units: re
     const ahead = claimsAhead(transition, entry, claims)
     if (!isTrusted(transition, entry) && units.some(({ unit }) => isSlot(unit)))
       ahead.push(...largerJobsAhead(transition, entry, claims))
-    return termMs(transition, entry.needs) > Math.round(backfillMs(transition, entry, ahead, units))
+    return termMs(transition, entry) > Math.round(backfillMs(transition, entry, ahead, units))
   }
 }
 
@@ -151,17 +153,17 @@ function isAtSlotLimit(view: QueueView, { requester, needs }: Waiting): boolean 
 
 /** When a job could start here, and which time limit would let it start now. Strangers are told neither. */
 export function outlookOf(view: QueueView, entry: Waiting): Pick<Refusal, 'startsInMs' | 'backfillMs'> {
-  if (!isTrusted(view, entry)) return {}
+  if (!isTrusted(view, entry) || isOverLimit(view, entry)) return {}
   const { needs } = entry
   const ahead = claimsAhead(view, entry, claimsOf(view))
   const afterClaimsMono = ahead
     .filter((claim) => isSameKind(claim.needs, needs))
-    .reduce((mono, claim) => Math.max(mono, claimMono(view, claim)) + termMs(view, claim.needs), 0)
+    .reduce((mono, claim) => Math.max(mono, claimMono(view, claim)) + termMs(view, claim), 0)
   const startMono = Math.max(afterClaimsMono, fitsByMono(view, entry))
   const units = allocate(settingsOf(view), needs, takenUnits(view, queueOf(view).reservations))
   const freeMs = units === undefined ? 0 : Math.floor(backfillMs(view, entry, ahead, units))
   return {
     ...(mayClaimAt(view, entry, startMono) && { startsInMs: Math.ceil(startMono - view.at.monoMs) }),
-    ...(freeMs > 0 && freeMs < termMs(view, needs) && { backfillMs: freeMs })
+    ...(freeMs > 0 && freeMs < termMs(view, entry) && { backfillMs: freeMs })
   }
 }

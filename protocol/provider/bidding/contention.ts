@@ -14,6 +14,7 @@ import { rows } from '../units.ts'
 import { isFresh, isSameJob, queueOf, type QueueView } from '../waiting.ts'
 import { backfillRule, claimsOf } from './backfill.ts'
 import { inServingOrder, isTrusted, userOf } from './fair-share.ts'
+import { isOverLimit } from './gpu-limit.ts'
 import { heldByHolder, isDivisible, precedence } from './precedence.ts'
 import { hasPriority } from './waiting-order.ts'
 
@@ -29,7 +30,7 @@ export function contendersOf(view: QueueView, row: LeaseRow): { queued: Waiting[
   if (settings?.offering !== true) return undefined
   const { waiting, claims } = queueOf(view)
   const queued = [...claims, ...waiting.filter((entry) => !claims.some((claim) => isSameJob(claim, entry)))].filter(
-    (entry) => isFresh(view, entry)
+    (entry) => isFresh(view, entry) && !isOverLimit(view, entry)
   )
   const interested = queued.filter((entry) => couldUse(settings, entry, row))
   if (interested.length === 0) return undefined

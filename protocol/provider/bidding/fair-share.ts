@@ -36,7 +36,7 @@ export function isTrusted({ state, options }: QueueView, { requester }: Pick<Wai
 }
 
 /** The user that a requester belongs to. All machines of a member or a friend have one share. */
-export function userOf(live: ProviderLive, requester: PeerId): string {
+export function userOf(live: Pick<ProviderLive, 'settings'>, requester: PeerId): string {
   const machine = machineOf(live, requester)
   const member = ownValue(live.settings?.memberNames, machine)
   if (member !== undefined) return member
@@ -45,7 +45,7 @@ export function userOf(live: ProviderLive, requester: PeerId): string {
 }
 
 /** A deputy counts as the machine of its user. */
-function machineOf({ settings }: ProviderLive, requester: PeerId): PeerId {
+function machineOf({ settings }: Pick<ProviderLive, 'settings'>, requester: PeerId): PeerId {
   return ownValue(settings?.deputyUsers, requester) ?? requester
 }
 

@@ -1,6 +1,6 @@
 /** Bidding: compares a job's offer with this node's settings and free units. */
-import { BID_VALID_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../provider-settings.ts'
+import { BID_VALID_MS, DEFAULT_TERM_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
+import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
@@ -55,6 +55,7 @@ import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
 import { noteClaim, outlookOf } from './backfill.ts'
 import { isTrusted } from './fair-share.ts'
+import { limitReason, sizeProblem } from './gpu-limit.ts'
 import type { Waiting } from '../queue-state.ts'
 import { countsField, needsByCount } from './total.ts'
 
@@ -150,7 +151,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   const entry = entries[Math.max(0, largest)] as Waiting
   if (units === undefined) {
     if (isIgnoredIfBusy) return
-    const busy = busyReason(transition, request)
+    const busy = limitReason(transition, entry) ?? busyReason(transition, request)
     const queued = queueRefused(transition, entry, via)
     if (via === 'gossip') return
     const isBlockedBySelfTest = select(entry, isPreemptible, { ...settings, testing: [] }) !== undefined
@@ -295,8 +296,11 @@ function fitProblem(
   if (settings.runtimeMissing !== '') {
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
+  // The network's limit shortens a job that names no time, however low it is.
+  const isShortened = needs.termMs === DEFAULT_TERM_MS && settings.limits?.maxTermMs !== undefined
   return (
-    needsProblem(settings, needs) ??
+    needsProblem(settings, needs, isShortened ? Infinity : maxTermOf(settings, from)) ??
+    sizeProblem(transition, from, needs) ??
     sharingProblem(transition, from, needs) ??
     privateIndexProblem(transition, from, needs) ??
     chargeProblem(transition, from, needs)
@@ -325,9 +329,13 @@ export function isWelcome({ allow, friends = [], banned = [] }: ProviderSettings
 }
 
 /** Compares the requirements with the provider's units and settings. */
-export function needsProblem(settings: ProviderSettings, requested: Requirements): RefusalReason | undefined {
+export function needsProblem(
+  settings: ProviderSettings,
+  requested: Requirements,
+  maxTermMs = settings.maxTermMs
+): RefusalReason | undefined {
   const needs = settings.pool === undefined ? requested : needsAtPool(requested, settings.versions)
-  const { region, versions, maxTermMs } = settings
+  const { region, versions } = settings
   const gpus = needs.gpus
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')

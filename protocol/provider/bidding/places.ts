@@ -7,8 +7,9 @@ import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { countWaiting, queueOf, updateQueue, isClaimFresh, isFresh, isSameJob, type QueueView } from '../waiting.ts'
 import { inServingOrder, isTrusted } from './fair-share.ts'
+import { awaitedLimit } from './gpu-limit.ts'
 import { outlookOf } from './backfill.ts'
-import { isSameKind } from '../../market/turn.ts'
+import { isSameKind, isSamePlace } from '../../market/turn.ts'
 import { countsField, needsByCount } from './total.ts'
 
 export const QUEUE_POSITIONS_TIMER = 'provider/places'
@@ -20,10 +21,16 @@ const MAX_UPDATED = 32
 
 /**
  * The queue in service order, followed by the jobs whose position is unknown, oldest first. Jobs with and without GPUs
- * do not compete for units, and are counted separately.
+ * do not compete for units, and are counted separately. Jobs that wait for their user's limit come last, and count for nobody.
  */
 export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
-  const waiting = queuedJobs(view)
+  const queued = queuedJobs(view)
+  const limited = new Map<Waiting, QueuePlace>()
+  for (const entry of queued) {
+    const gpuLimit = awaitedLimit(view, entry)
+    if (gpuLimit !== undefined) limited.set(entry, { jobs: 1, gpuLimit })
+  }
+  const waiting = queued.filter((entry) => !limited.has(entry))
   const gpuJobs = waiting.filter(wantsGpus).length
   const gpuQueue = { jobs: gpuJobs, place: 0 }
   const cpuQueue = { jobs: waiting.length - gpuJobs, place: 0 }
@@ -35,7 +42,7 @@ export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
   }
   for (const entry of waiting.filter((each) => !positions.has(each)).sort((a, b) => a.sinceMono - b.sinceMono))
     positions.set(entry, { jobs: (wantsGpus(entry) ? gpuQueue : cpuQueue).jobs })
-  return positions
+  return new Map([...positions, ...limited])
 }
 
 function queuedJobs(view: QueueView): Waiting[] {
@@ -77,9 +84,10 @@ export function reportQueuePosition(
 
 /** Schedules an update if this transition may have changed a position. */
 export function watchQueuePositions(transition: Transition, previous: ProviderLive): void {
-  const { queue } = transition.state.live
+  const { queue, gpusInUse, settings } = transition.state.live
   if (queue === undefined || queue.isUpdateDue === true) return
-  if (queue.waiting === previous.queue?.waiting) return
+  const hasSameLimits = gpusInUse === previous.gpusInUse && settings?.limits === previous.settings?.limits
+  if (hasSameLimits && queue.waiting === previous.queue?.waiting) return
   if (!queue.waiting.some(({ told }) => told !== undefined)) return
   updateQueue(transition, { isUpdateDue: true })
   transition.setTimer(QUEUE_POSITIONS_TIMER, UPDATE_MS)
@@ -93,9 +101,7 @@ export function sendQueuePositions(transition: Transition): void {
     positions
       .slice(0, MAX_UPDATED)
       .filter(([entry]) => waiting.includes(entry))
-      .filter(
-        ([{ told }, current]) => told !== undefined && (told.jobs !== current.jobs || told.place !== current.place)
-      )
+      .filter(([{ told }, current]) => told !== undefined && !isSamePlace(told, current))
   )
   const line = countWaiting(transition)
   for (const [entry, queue] of moved) {

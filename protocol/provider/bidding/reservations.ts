@@ -24,6 +24,7 @@ import { settleShare, withRun } from '../strangers-share.ts'
 import { timerKey, type Transition } from '../transition.ts'
 import { countWaiting, dequeue, enqueue, pruneQueue, isSameJob, queueOf, updateQueue, dropClaims } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
+import { isOverLimit, isOverLimitWithCalled } from './gpu-limit.ts'
 import { reportQueuePosition } from './places.ts'
 import { trustTierOf } from './fair-share.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue, hasPriority } from './waiting-order.ts'
@@ -45,9 +46,17 @@ export function reserveForWaiting(transition: Transition): void {
   if (share !== queue.share) updateQueue(transition, { share })
   if (queue.waiting.length === 0 && queue.claims.length === 0 && queue.reservations.length === 0) return
   pruneQueue(transition)
+  dropReservationsOverLimit(transition)
   if (!settings.offering) return
   for (let next = nextToServe(transition, settings); next !== undefined; next = nextToServe(transition, settings))
     reserve(transition, settings, next)
+}
+
+/** Another job of the same user may have started elsewhere since the call. */
+function dropReservationsOverLimit(transition: Transition): void {
+  const { reservations } = queueOf(transition)
+  const usable = reservations.filter((each) => each.isClaimed || !isOverLimit(transition, each))
+  if (usable.length < reservations.length) updateQueue(transition, { reservations: usable })
 }
 
 function nextToServe(transition: Transition, settings: ProviderSettings): NextInQueue | undefined {
@@ -58,7 +67,7 @@ function nextToServe(transition: Transition, settings: ProviderSettings): NextIn
   const isHeldBack = backfillRule(transition)
   const startable = waiting.filter((entry) => {
     const units = allocate(settings, entry.needs, taken)
-    return units !== undefined && !isHeldBack(entry, units)
+    return units !== undefined && !isHeldBack(entry, units) && !isOverLimitWithCalled(transition, entry)
   })
   return nextInQueue(transition, startable)
 }

@@ -2,6 +2,7 @@
  * Heartbeats between the lead (`commit.driver`), the other members and the requester, and how the lead detects lost
  * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
+import { maxTermOf } from '../../provider-settings.ts'
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
 import { contentionField } from '../bidding/contention.ts'
 import { EndCause, type MessageOf, type PeerId, ReasonCode, type Heartbeat } from '../../messages/messages.ts'
@@ -104,13 +105,16 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
 
 function demandFields(
   transition: Transition,
-  { lease, startedMono = 0 }: LeaseRow
+  { lease, requester, startedMono = 0 }: LeaseRow
 ): Pick<Heartbeat, 'nodesWanted' | 'endsInMs'> {
   const { nodesWanted } = transition.member(lease)
   const { settings } = transition.state.live
   if (!nodesWanted || settings === undefined) return {}
   const { monoMs, wallMs } = transition.at
-  const leftMs = Math.min(startedMono + settings.maxTermMs - monoMs, (settings.leasesEndAt ?? Infinity) - wallMs)
+  const leftMs = Math.min(
+    startedMono + maxTermOf(settings, requester) - monoMs,
+    (settings.leasesEndAt ?? Infinity) - wallMs
+  )
   return { nodesWanted, endsInMs: Math.max(0, Math.floor(leftMs)) }
 }
 

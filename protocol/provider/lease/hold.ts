@@ -33,6 +33,7 @@ import { awardPriceProblem, channelOf } from '../price.ts'
 import { accountOf, earnedBy } from '../channels.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { entryOf } from '../waiting.ts'
+import { awardLimitProblem } from '../bidding/gpu-limit.ts'
 import { awardCountProblem } from '../bidding/total.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
@@ -87,7 +88,11 @@ function awardProblem(transition: Transition, message: MessageOf<'award'>): Refu
   if (others.some((row) => row.attempt > body.attempt)) return { code: RefusalCode.superseded, field: 'attempt' }
   const busyWith = others.find((row) => row.phase === LeasePhase.stopping || isLive(row.phase))
   if (busyWith === undefined)
-    return quotaProblem(transition, from, body.job) ?? awardCountProblem(transition, from, body)
+    return (
+      quotaProblem(transition, from, body.job) ??
+      awardCountProblem(transition, from, body) ??
+      awardLimitProblem(transition, from, body)
+    )
   const have = `attempt ${busyWith.attempt} is ${busyWith.phase}`
   return { code: RefusalCode.busy, field: 'attempt', have, retryAfterMs: ENDING_SOON_MS, final: false }
 }

@@ -2,6 +2,7 @@
  * Takes a member from a connected mesh to Started: starts Ray, sends Ready to the lead (`commit.driver`), waits for the
  * others, and sends Withdraw on a timeout. The head is the member that runs Ray's head node.
  */
+import { maxTermOf } from '../../provider-settings.ts'
 import { WITHDRAW_MS } from '../../limits.ts'
 import type { MessageOf, Signed } from '../../messages/messages.ts'
 import { EndCause, type Lease } from '../../messages/messages.ts'
@@ -117,7 +118,8 @@ function confirmStarted(transition: Transition, row: LeaseRow): void {
 export function startRunningTimers(transition: Transition, row: LeaseRow): void {
   if (row.commit === undefined) return
   // The provider's `maxTermMs` caps jobs that declare no duration.
-  const { maxTermMs = Infinity } = transition.state.live.settings ?? {}
+  const { settings } = transition.state.live
+  const maxTermMs = settings === undefined ? Infinity : maxTermOf(settings, row.requester)
   transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, row.needs.termMs, maxTermMs))
   startRenewalTimers(transition, row)
 }

@@ -25,6 +25,7 @@ import { holdsStage, stageNeeds } from './split.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { isSamePayment } from '../../payment/money.ts'
 import { waitLeftMs } from '../waiting.ts'
+import { wouldHoldField } from '../limits/gpus-in-use.ts'
 import { memberNeeds } from '../../fit/total.ts'
 
 /** Refusals of an Award that are due to contention, not to a faulty provider. */
@@ -265,6 +266,7 @@ export function awardOf(transition: Transition, job: Job, row: PlanRow): Award {
     ...(payment?.chain !== undefined && wallet && { payer: wallet.address }),
     archive,
     ...(groupList !== undefined && { groupList }),
+    ...wouldHoldField(transition, job),
     trace
   }
 }

@@ -232,7 +232,8 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   const mayReturn = silentPeers(transition, job).length > 0 || hasFitting(job) || hasChainOutage(transition, job)
   // An attested machine that reboots disappears rather than timing out, and returns under a new peer ID.
   const mayAttest = needsAttested(transition.state.contacts, rulesOf(transition.state, job))
-  const shouldWait = leftMs > 0 && (mayReturn || mayAttest || mayGetLargerGpu || hasBidAboveCeiling(transition, job))
+  const mayFind = mayReturn || mayAttest || mayGetLargerGpu || hasBidAboveCeiling(transition, job)
+  const shouldWait = leftMs > 0 && mayFind && !exceedsLimit(transition, job, funnel)
   if (shouldWait || isInRestartSearch(transition, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), transition.at.rng, MAX_BUSY_MS)
     return retryAttempt(transition, id, {
@@ -244,6 +245,12 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   }
   if (restartsOf(job) > 0) return retryAttempt(transition, id, { failure: noProviderOutcome, counted: true, funnel })
   endJob(transition, id, job.lastFailure ?? noProviderOutcome, { funnel })
+}
+
+/** Whether the job is larger than its user's limit. Every provider applies that, except her own. */
+function exceedsLimit(transition: Transition, job: Job, { refused }: Funnel): boolean {
+  const { mine } = transition.state.contacts
+  return refused[RefusalCode.limit] !== undefined && !silentPeers(transition, job).some((peer) => mine.includes(peer))
 }
 
 /** Why some providers were not asked, or empty. */

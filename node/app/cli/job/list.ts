@@ -112,7 +112,7 @@ function printPage({ out, err }: Output, page: Page, hasDeputy: boolean): void {
   const { rows = rowsOf([page]) } = page
   printTable(out, rows, columnsOf(out, rows, hasDeputy))
   const jobsByWaitReason = Map.groupBy(page.jobs, ({ waiting }) =>
-    poolWaitText(waiting) === '' ? undefined : waiting?.why
+    poolWaitText(waiting) === '' && waiting?.queue?.gpuLimit === undefined ? undefined : waiting?.why
   )
   for (const [why, jobs] of jobsByWaitReason)
     if (why !== undefined)

@@ -12,6 +12,7 @@ import { responseJson } from '../../http/client.ts'
 import { time } from '../../submit/job/values.ts'
 import { printJson } from '../../terminal/output.ts'
 import { confirmOrThrow } from './confirm.ts'
+import { subjectText } from './limit.ts'
 import { machineText, printConfirmations } from './members.ts'
 
 interface AdminFlags {
@@ -44,8 +45,8 @@ export async function removeAdmin(invocation: Invocation<AdminFlags>): Promise<v
   const printDecisions = (heading: string, decisions: AdminsChanged['kept']): void => {
     if (decisions.length === 0) return
     err.line(heading)
-    for (const { action, name, at } of decisions.slice(0, MAX_SHOWN_DECISIONS))
-      err.line(`  ${dateTime(at)}  ${action} ${name}`)
+    for (const decision of decisions.slice(0, MAX_SHOWN_DECISIONS))
+      err.line(`  ${dateTime(decision.at)}  ${decision.action} ${subjectText(decision)}`)
     if (decisions.length > MAX_SHOWN_DECISIONS) err.line(`  and ${decisions.length - MAX_SHOWN_DECISIONS} more`)
   }
   printDecisions('discarded:', result.discarded)

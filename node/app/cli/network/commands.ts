@@ -54,7 +54,12 @@ function addMemberCommands(network: Command): void {
     .argument('<who>', WHO)
     .option('--undo', 'admit them again; a machine that was removed by its ID returns only by its ID')
     .option('-y, --yes', "do not ask, even if it is the network's last public node")
-  add('audit', 'show who admitted and removed whom, and when').runs(() => import('./audit.ts'), 'auditMembers')
+  add('limit', "show or set the limits on each person's GPUs and on a job's time")
+    .runs(() => import('./limit.ts'), 'limitNetwork')
+    .argument('[name]', 'the member who gets an exception with --gpus')
+    .option('--gpus <N>', 'how many GPUs one person may hold at a time, or none; `default` ends an exception')
+    .option('--max-time <TIME>', 'the longest --max-time of a job, like 2d, or none')
+  add('audit', 'show who admitted, removed and limited whom, and when').runs(() => import('./audit.ts'), 'auditMembers')
 
   const loadAdmins = () => import('./admins.ts')
   const admin = subcommandAdder(add('admin', 'appoint or drop admins with the recovery key'))
@@ -66,7 +71,7 @@ function addMemberCommands(network: Command): void {
     .runs(loadAdmins, 'removeAdmin')
     .argument('<who>', WHO)
     .requiredOption(KEY_FLAG, 'the recovery key')
-    .option('--discard <TIME>', 'after a theft: undo its admissions and removals of the last TIME, such as 3d')
+    .option('--discard <TIME>', 'after a theft: undo its admissions, removals and limits of the last TIME, such as 3d')
     .option('-y, --yes', 'with --discard: do not ask before the members change')
 
   const collect = (value: string, previous: string[] = []): string[] => [...previous, value]

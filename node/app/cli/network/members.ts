@@ -137,7 +137,10 @@ async function confirmIfLastPublicNode(
   await confirmOrThrow(invocation, [warning], `Remove ${plain(who)}?`)
 }
 
-export function printConfirmations(err: Sink, { confirmed, unconfirmed }: MembersChanged): void {
+export function printConfirmations(
+  err: Sink,
+  { confirmed, unconfirmed }: Pick<MembersChanged, 'confirmed' | 'unconfirmed'>
+): void {
   if (confirmed + unconfirmed.length === 0) return
   err.line(`${confirmed} of ${count(confirmed + unconfirmed.length, 'other machine')} confirmed`)
   const outcomes = {

@@ -182,7 +182,10 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
     exits: settings.exitsAt === undefined ? '' : momentText(settings.exitsAt, Date.now()),
     price: `${chargeText(settings)}${region}`,
-    'max term': duration(settings.maxTermMs),
+    'max term':
+      provider.networkMaxTermMs === undefined
+        ? duration(settings.maxTermMs)
+        : `${duration(provider.networkMaxTermMs)}, the network's limit; --max-term overrides it`,
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${otherPythons === '' ? '' : ` (on request: ${otherPythons})`}`,
     ...sandboxFields(provider),
     environments:

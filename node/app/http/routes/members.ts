@@ -1,6 +1,12 @@
-/** Routes under `/v1/network`: the members and admins of a managed network, and the upgrade to one. */
+/** Routes under `/v1/network`: the members, admins and limits of a managed network, and the upgrade to one. */
 import { Hono } from 'hono'
-import { AdminChangeSchema, FollowSchema, FoundingSchema, MemberInviteSchema } from '../../schema/members.ts'
+import {
+  AdminChangeSchema,
+  FollowSchema,
+  FoundingSchema,
+  LimitChangeSchema,
+  MemberInviteSchema
+} from '../../schema/members.ts'
 import { WhoParam } from '../../schema/people.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
@@ -17,6 +23,10 @@ export function memberRoutes({ node }: ApiContext) {
     })
     .post('/admins', accept('json', AdminChangeSchema), async (c) =>
       c.json(await node.memberAdmin.changeAdmins(c.req.valid('json')))
+    )
+    .get('/limits', async (c) => c.json(await node.memberAdmin.limits()))
+    .patch('/limits', accept('json', LimitChangeSchema), async (c) =>
+      c.json(await node.memberAdmin.setLimits(c.req.valid('json')))
     )
     .get('/upgrade', async (c) => c.json(await node.upgrade.plan()))
     .post('/charter', accept('json', FoundingSchema), async (c) =>

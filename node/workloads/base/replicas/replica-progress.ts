@@ -56,6 +56,7 @@ export class ReplicaProgress {
         return why || 'looking for a provider'
       case ReplicaState.waiting:
         if (why === '' && waiting?.outdated !== undefined) return waiting.why
+        if (why === '' && waiting?.queue?.gpuLimit !== undefined) return waiting.why
         if (why === '' && waiting?.closed !== undefined)
           return `${WAITING_FOR_PROVIDER_TEXT}: ${closedWaitText(waiting)}`
         return why || unansweredText(funnel) || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`

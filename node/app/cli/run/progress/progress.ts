@@ -148,7 +148,7 @@ function showWaiting(
   const text = waitingText(waiting, event.t)
   // The topic includes this job's queue position but not the queue's length, so jobs that queue behind it cause no new
   // line.
-  const topic = `${poolWaitText(waiting)} ${closedWaitText(waiting)} ${waiting.outdated?.join() ?? ''} ${waiting.queue?.place ?? ''}`
+  const topic = `${poolWaitText(waiting)} ${closedWaitText(waiting)} ${waiting.outdated?.join() ?? ''} ${waiting.queue?.place ?? ''} ${waiting.queue?.gpuLimit ?? ''}`
   const isFirst = printedTopics.size === 0
   const isNewTopic = !printedTopics.has(topic)
   // Forget earlier positions, since a job that is overtaken returns to one of them.
