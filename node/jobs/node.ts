@@ -319,6 +319,7 @@ export interface SwarmNode {
     PeopleNode,
     | 'view'
     | 'invite'
+    | 'withdraw'
     | 'join'
     | 'removeFriend'
     | 'ban'

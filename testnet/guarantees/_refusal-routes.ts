@@ -96,6 +96,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'POST /v1/network/upgrade': [{ body: { id: '0'.repeat(32) }, error: /only a private network/ }],
   'POST /v1/people/invitations': [{ body: { name: 'mallory', expiresAt: FUTURE }, error: /is banned/ }],
   'POST /v1/people/friends': [{ body: { name: 'ben', invitation: 'swarm-friend-cut' }, error: /invitation/ }],
+  'DELETE /v1/people/invitations/:who': [{ param: 'nobody', error: /no open invitation/ }],
   'DELETE /v1/people/friends/:who': [{ param: 'nobody', error: NO_FRIEND }],
   'POST /v1/people/bans': [
     { body: { who: 'anna', endJobs: 'yes' }, error: /endJobs/ },

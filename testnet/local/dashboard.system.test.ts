@@ -65,7 +65,7 @@ test(`${NEEDS} ${NEEDS_BROWSER} the page follows a job, says that a provider was
     .waitFor()
   t.log(`the page said so after ${((Date.now() - killedAt) / 1000).toFixed(1)} s`)
 
-  await page.getByRole('button', { name: 'Stop' }).click()
+  await page.getByRole('button', { name: 'Stop look' }).click()
   await page.getByRole('button', { name: 'Stop job' }).click()
   await page.getByRole('button', { name: 'Run again', exact: true }).click()
   await page.waitForFunction((before) => /j-\w+$/.test(location.hash) && !location.hash.endsWith(before), job)

@@ -2,6 +2,7 @@
 import { type JSX, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { NodeStatus } from '../../jobs/node.ts'
+import type { PeopleView } from '../../jobs/people/people.ts'
 import { useLive } from './api.tsx'
 import { Data } from './data/data.tsx'
 import { Home } from './home/home.tsx'
@@ -13,6 +14,9 @@ import { Queue } from './queue/queue.tsx'
 import { Run } from './run/run.tsx'
 import { Services } from './services/services.tsx'
 import { Studies } from './studies/studies.tsx'
+import { ViewerContext } from './parts/viewer.ts'
+
+const PEOPLE_POLL_MS = 5000
 
 interface View {
   path: string
@@ -76,6 +80,7 @@ function NotAvailable(): JSX.Element {
 function Dashboard(): JSX.Element {
   const route = useRoute()
   const { data: status, failure } = useLive<NodeStatus>('status', 3000)
+  const people = useLive<PeopleView>('people', PEOPLE_POLL_MS)
   const [name = '', ...rest] = route.split('/')
   const view = VIEWS.find(({ path }) => path === name) ?? VIEWS[0]
   const CurrentView = isAvailable(view) ? view.component : NotAvailable
@@ -114,9 +119,11 @@ function Dashboard(): JSX.Element {
       <main tabIndex={-1}>
         <ErrorNotice failure={failure} />
         {status !== undefined && (
-          <ErrorBoundary key={route} of="this view">
-            <CurrentView status={status} rest={rest.join('/')} />
-          </ErrorBoundary>
+          <ViewerContext.Provider value={{ peer: status.peer, member: status.membership?.name, people }}>
+            <ErrorBoundary key={route} of="this view">
+              <CurrentView status={status} rest={rest.join('/')} />
+            </ErrorBoundary>
+          </ViewerContext.Provider>
         )}
       </main>
     </>

@@ -2841,6 +2841,17 @@ export interface Operations {
       invitation: string
     }
   }
+  /** Withdraw a person's unused invitations, and keep the machines that have joined */
+  'DELETE /v1/people/invitations/:who': {
+    params: { who: string }
+    answer: {
+      invitations: Array<{
+        name: string
+        createdAt: number
+        expiresAt: number
+      }>
+    }
+  }
   /** Accept a friend's invitation, so that each of you can run jobs on the other's machine */
   'POST /v1/people/friends': {
     body: {

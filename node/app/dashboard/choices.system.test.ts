@@ -56,7 +56,7 @@ test(`${NEEDS_BROWSER} a dialog acts on the row that it was opened for, while ot
   const units = names.map((_, index) => ({ ...unit, unit: `cpu:${index}` }))
   const lab = await network.start('lab', 'provider', { settings: { ...LAB, units } })
   const { page } = await dashboardOf(t, lab)
-  const banButton = (name: string) => page.getByRole('button', { name: `Ban the owner of job-of-${name}` })
+  const banButton = (name: string) => card(page, 'Hosted jobs').getByRole('button', { name: `Ban ${name}` })
   for (const name of names) {
     const node = await network.start(name, 'requester')
     await node.people.join(lab.people.invite(name, Date.now() + 60_000), 'lab')
@@ -80,7 +80,9 @@ test(`${NEEDS_BROWSER} a dialog acts on the row that it was opened for, while ot
   await page.getByRole('dialog').waitFor()
   await finish(second)
   await press(page.getByRole('dialog'), 'Ban')
-  await page.getByRole('button', { name: `Unban ${third}` }).waitFor()
+  await card(page, 'Friends')
+    .getByRole('button', { name: `Unban ${third}` })
+    .waitFor()
   t.deepEqual(
     lab.people.view.bans.map(({ name }) => name),
     [third]

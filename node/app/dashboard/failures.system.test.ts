@@ -5,6 +5,7 @@ import { createNodeDouble } from '../http/_node-double.ts'
 import { jobOf } from '../http/_samples.ts'
 import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
 import { LAUNCH, showPage } from './_shown-dashboard.ts'
+import { visit } from './_views.ts'
 
 const JOBS = { running: 'j-0000000000000001', ended: 'j-0000000000000002' }
 const BUSY = { status: 503, json: { code: 'ERR_BUSY', message: 'the disk is busy', hint: '' } }
@@ -25,10 +26,6 @@ async function openDashboard(t: ExecutionContext): Promise<Page> {
   await page.goto(await shown.newUrl())
   await page.waitForSelector('main h1')
   return page
-}
-
-async function visit(page: Page, view: string): Promise<void> {
-  await page.evaluate((hash) => (location.hash = hash), `#/${view}`)
 }
 
 test(`${NEEDS_BROWSER} a log reports failed requests, and then continues`, async (t) => {
@@ -83,13 +80,27 @@ test(`${NEEDS_BROWSER} a study is shown before its first report`, async (t) => {
   t.deepEqual(await page.locator('.card h2').allInnerTexts(), ['thumbnails', 'new', 'digits'])
 })
 
-test(`${NEEDS_BROWSER} a view that fails leaves the others working`, async (t) => {
+test(`${NEEDS_BROWSER} a card, a study or a page that fails leaves the others working`, async (t) => {
   const page = await openDashboard(t)
   page.removeAllListeners('pageerror')
-  await page.route(/v1\/studies$/, async (route) => await route.fulfill({ json: { studies: [{ name: 'broken' }] } }))
-  await visit(page, 'studies')
-  await page.getByText('this view could not be shown').waitFor()
-  await page.getByRole('link', { name: 'Jobs' }).click()
-  await page.getByRole('heading', { name: 'Jobs', level: 1 }).waitFor()
-  t.is(await page.getByRole('alert').count(), 0)
+  const faults = [
+    {
+      view: 'studies',
+      path: /v1\/studies$/,
+      json: { studies: [{ name: 'a' }] },
+      of: 'the study a',
+      stays: 'thumbnails'
+    },
+    { view: '', path: /provider\/usage$/, json: { meters: [{ unit: 'GPU-0' }] }, of: 'this card', stays: 'Friends' },
+    { view: `jobs/${JOBS.ended}`, path: new RegExp(`${JOBS.ended}$`), json: {}, of: 'this view' }
+  ]
+  for (const { view, path, json, of, stays } of faults) {
+    await page.route(path, async (route) => await route.fulfill({ json }))
+    await visit(page, view)
+    await page.getByText(`${of} could not be shown`).waitFor()
+    if (stays !== undefined) await page.getByRole('heading', { name: stays }).waitFor()
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click()
+    await page.getByRole('heading', { name: 'Jobs', level: 1 }).waitFor()
+    t.is(await page.getByRole('alert').count(), 0)
+  }
 })

@@ -116,7 +116,7 @@ export class NodeDashboardListener {
       )
     }
     if (!pathname.startsWith(this.#path) || !this.#auth.hasCookie(req, COOKIE))
-      return refuse(res, 401, `run \`${COMMAND}\` and open the URL that it prints; each one works once`)
+      return askToLogIn(res, network === undefined ? COMMAND : `${COMMAND} --listen`)
     const name = pathname.slice(this.#path.length)
     if (name.startsWith('v1/')) {
       if (!mayUse(req.method ?? '', `/${name}`)) return refuse(res, 403, 'the dashboard is not allowed to do that')
@@ -152,6 +152,21 @@ function checkSite({ headers, url = '' }: IncomingMessage): string | undefined {
   return site === undefined || site === 'same-origin' || site === 'none' || isLoginUrl
     ? undefined
     : 'cross-origin requests are refused'
+}
+
+/** A page, because phones show plain text in tiny letters. */
+function askToLogIn(res: ServerResponse, command: string): void {
+  res.writeHead(401, { 'content-type': 'text/html; charset=utf-8' }).end(`<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>Swarm</title>
+<main>
+<h1>This link does not work any more</h1>
+<p>Each link works once. On the node's machine, run this command, and open the URL that it prints:</p>
+<pre>${command}</pre>
+</main>
+`)
 }
 
 function refuse(res: ServerResponse, status: number, reason: string): void {

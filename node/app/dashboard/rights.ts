@@ -56,6 +56,8 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/audit/data/:name/forget',
   'GET /v1/maps',
   'POST /v1/maps/:map/stop',
+  'POST /v1/maps/:map/resume',
+  'POST /v1/steps/:steps/stop',
   'GET /v1/studies',
   'POST /v1/studies/:study/stop',
   'POST /v1/studies/:study/resume',
@@ -68,6 +70,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/privacy',
   'GET /v1/people',
   'POST /v1/people/invitations',
+  'DELETE /v1/people/invitations/:who',
   'POST /v1/people/friends',
   'DELETE /v1/people/friends/:who',
   'POST /v1/people/bans',
@@ -84,6 +87,7 @@ const REMOTE_ACTIONS: readonly string[] = [
   'POST /v1/jobs/:job/stop',
   'POST /v1/studies/:study/stop',
   'POST /v1/maps/:map/stop',
+  'POST /v1/steps/:steps/stop',
   'DELETE /v1/services/:service'
 ]
 /** GET operations that remote machines may not call, because the response contains other users' signed receipts. */

@@ -11,7 +11,7 @@ export const LEASE_PHASES: Readonly<Record<LeaseView['phase'], string>> = {
   ending: 'stopping'
 }
 
-export function requesterName({ isOwn, friend, knownAs, requester }: QueuedView): string {
+export function requesterName({ isOwn, friend, knownAs, requester }: QueuedView | LeaseView): string {
   return isOwn === true ? 'you' : plain(friend ?? knownAs ?? shortPeer(requester))
 }
 

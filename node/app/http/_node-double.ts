@@ -333,6 +333,7 @@ export function createNodeDouble(): NodeDouble {
       contacts: { mine: [], friends: {}, banned: [] },
       invite: () => 'swarm-friend-3mJr7AoUXx2Wqd',
       join: async (_text, name = 'anna') => ({ name, machines: [], sinceAt: 1 }),
+      withdraw: (name) => [{ name, createdAt: 1, expiresAt: 2 }],
       removeFriend: (name) => ({ name, machines: [], sinceAt: 1 }),
       ban: (name) => ({ name, peers: [OTHER], sinceAt: 1 }),
       unban: (name) => ({ name, peers: [], sinceAt: 1 })

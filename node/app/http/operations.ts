@@ -167,6 +167,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       z.object({ invitation: z.string() }),
       201
     ],
+    'DELETE /v1/people/invitations/:who': [
+      "Withdraw a person's unused invitations, and keep the machines that have joined",
+      PeopleSchema.pick({ invitations: true })
+    ],
     'POST /v1/people/friends': [
       "Accept a friend's invitation, so that each of you can run jobs on the other's machine",
       FriendSchema,

@@ -254,6 +254,10 @@ export class PeopleNode {
     })
   }
 
+  withdraw(name: string): PeopleView['invitations'] {
+    return this.#options.people.withdraw(name)
+  }
+
   removeFriend(name: string): Friend {
     return this.#options.people.remove(name)
   }

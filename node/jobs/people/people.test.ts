@@ -78,6 +78,21 @@ test('an open invitation can be taken back, by removing or banning who was invit
   t.is(people.admit(other, at(BENS)), undefined)
 })
 
+test("withdrawing ends a person's unused invitations, and nothing else", (t) => {
+  const { open } = household(t)
+  const people = open()
+  const used = people.invite('anna', 5000)
+  people.admit(used, at(ANNAS))
+  const unused = people.invite('anna', 5000)
+  people.invite('ben', 5000)
+  t.like(people.withdraw('ANNA'), [{ name: 'anna' }])
+  const later = open()
+  t.is(later.admit(unused, at(ANNAS_LAPTOP)), undefined)
+  t.like(later.view, { friends: [{ name: 'anna' }], invitations: [{ name: 'ben' }] })
+  t.truthy(later.admit(used, at(ANNAS)), 'a machine whose answer was lost may still ask again')
+  t.throws(() => later.withdraw('anna'), { code: PeopleErrorCode.unknown })
+})
+
 test('a machine belongs to the person who was named last', (t) => {
   const people = household(t).open()
   people.befriend('anna', at(ANNAS))

@@ -227,6 +227,19 @@ export class People {
     return key.toString('base64url')
   }
 
+  /** Ends the unused invitations of this name, and returns them. A friend of that name stays. @throws PeopleError unknown */
+  withdraw(name: string): OpenInvitation[] {
+    const open = this.view.invitations.filter((each) => isSameName(each.name, name))
+    if (open.length === 0)
+      throw new PeopleError(
+        PeopleErrorCode.unknown,
+        `${name} has no open invitation; it may have been used, and \`swarm friends\` lists who has joined`
+      )
+    const invitations = this.#invitations().filter((each) => each.usedBy !== undefined || !isSameName(each.name, name))
+    this.#save({ ...this.#stored, invitations })
+    return open
+  }
+
   /** Whether the key belongs to an invitation that no machine has used yet. */
   isUnused(key: string): boolean {
     const digest = hash('sha256', Buffer.from(key, 'base64url'))

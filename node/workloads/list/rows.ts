@@ -4,6 +4,7 @@ import { omitUndefined } from '../../core/given.ts'
 import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
 import type { ParentTotal } from '../../jobs/history/parent-index.ts'
 import type { JobQuery } from '../../jobs/job.ts'
+import { unexpectedReason } from '../base/stop-reason.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { StepsView } from '../pipelines/setup.ts'
 import type { ServiceView } from '../serving/setup.ts'
@@ -46,12 +47,12 @@ export function serviceRow(view: ServiceView): WorkloadRow {
 }
 
 export function mapRow(view: MapView): WorkloadRow {
-  const { state, note, reason, done, failed, pieces, workers, command = [] } = view
+  const { state, note, done, failed, pieces, workers, command = [] } = view
   return {
     ...commonFields(view),
     kind: 'map',
     state,
-    note: note || reason,
+    note: note || unexpectedReason(view),
     progress: { done, failed, total: pieces },
     command,
     providers: state === 'running' ? distinct(workers.map(({ provider }) => provider)) : []
@@ -59,7 +60,7 @@ export function mapRow(view: MapView): WorkloadRow {
 }
 
 export function studyRow(view: StudyView): WorkloadRow {
-  const { state, note, reason, trials, wanted, command = [] } = view
+  const { state, note, trials, wanted, command = [] } = view
   // A pruned trial counts as done. One that was stopped along with its study does not.
   const done = trials.filter(
     ({ phase, rungs }) =>
@@ -71,7 +72,7 @@ export function studyRow(view: StudyView): WorkloadRow {
     ...commonFields(view),
     kind: 'study',
     state,
-    note: reason || note,
+    note: unexpectedReason(view) || note,
     progress: { done: done.length, failed: trials.filter(({ phase }) => phase === 'failed').length, total: wanted },
     command,
     providers: distinct(running.flatMap(({ providers }) => providers.slice(-1)))

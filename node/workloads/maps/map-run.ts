@@ -25,6 +25,7 @@ import { CREDITS } from '../../../protocol/payment/money.ts'
 import { type Costs, costView, roundedCosts, withUsage } from './results/costs.ts'
 import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
 import { pricesOf } from '../base/program-job.ts'
+import { STOP_REQUESTED } from '../base/stop-reason.ts'
 
 /** The interval for detecting stragglers and updating the progress. */
 const TICK_MS = 1_000
@@ -198,7 +199,7 @@ export class MapRun implements Run<MapView> {
   }
 
   async stop(): Promise<void> {
-    await this.end(MapState.stopped, 'asked for')
+    await this.end(MapState.stopped, STOP_REQUESTED)
   }
 
   /** Ends the map and stops its jobs. Completed results are kept. */

@@ -29,6 +29,7 @@ import { SearcherQueue, type SearcherQueueOptions } from './searcher-queue.ts'
 import { StudyLog } from './study-log.ts'
 import { type StudyNode, TrialJobs, type TrialJobsListener } from './trial-jobs.ts'
 import { type StudySetup, studyView, type StudyView } from './view.ts'
+import { STOP_REQUESTED } from '../base/stop-reason.ts'
 
 export interface StudyRunOptions extends Pick<SearcherQueueOptions, 'python' | 'searcher'> {
   node: StudyNode
@@ -172,7 +173,7 @@ export class StudyRun implements Run<StudyView> {
 
   /** Stops all trials and begins no new ones. */
   stop(): void {
-    this.#dispatch({ type: 'stop', reason: 'asked for' })
+    this.#dispatch({ type: 'stop', reason: STOP_REQUESTED })
   }
 
   /**

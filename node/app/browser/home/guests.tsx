@@ -1,14 +1,14 @@
-/** The jobs running or queued on this machine, and their requesters. */
+/** The jobs that run, wait or have ended on this machine, and their requesters. */
 import type { JSX } from 'preact'
-import { isMemberEntry } from '../../../core/text/only.ts'
 import { units } from '../../format/gpus.ts'
 import { LEASE_PHASES, requesterName, requestedResourcesText } from '../../format/hosted.ts'
-import { count, duration, shortPeer } from '../../format/units.ts'
+import { count, duration } from '../../format/units.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import type { LeaseView, NodeStatus } from '../../../jobs/node.ts'
 import type { QueuedView } from '../../../jobs/node-schema.ts'
-import { ConfirmButton } from '../parts/controls.tsx'
-import { Card, Empty, Table, UntrustedText, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
+import { Card, Empty, Table, UntrustedText } from '../parts/layout.tsx'
+import { OwnerActions } from '../parts/owner-actions.tsx'
+import { HostedHistory } from './history.tsx'
 
 export function HostedJobs({ status }: { status: NodeStatus }): JSX.Element {
   const { queue = [] } = status.provider
@@ -16,6 +16,7 @@ export function HostedJobs({ status }: { status: NodeStatus }): JSX.Element {
     <>
       <RunningJobs status={status} />
       {queue.length > 0 && <Queue queue={queue} />}
+      <HostedHistory self={status.peer} />
     </>
   )
 }
@@ -36,26 +37,10 @@ function RunningJobs({ status }: { status: NodeStatus }): JSX.Element {
             <>
               <UntrustedText>{lease.name}</UntrustedText> <span class="muted">{LEASE_PHASES[lease.phase]}</span>
             </>,
-            lease.requester === status.peer ? (
-              'you'
-            ) : (
-              <UntrustedText>{lease.friend ?? lease.knownAs ?? shortPeer(lease.requester)}</UntrustedText>
-            ),
+            <UntrustedText>{requesterName(lease)}</UntrustedText>,
             units(lease.units),
             utilizationText(lease),
-            <div class="actions">
-              <ConfirmButton
-                button="Stop"
-                of={lease.name}
-                title="Stop this job?"
-                confirm="Stop job"
-                request={['POST', 'provider/end', { job: lease.job }]}
-              >
-                <UntrustedText>{lease.name}</UntrustedText> can save a checkpoint first. It resumes elsewhere only if
-                its requester allows restarts.
-              </ConfirmButton>
-              {lease.requester !== status.peer && !IS_REMOTE_VIEWER && <BanButton lease={lease} />}
-            </div>
+            <OwnerActions person={lease} job={lease} />
           ]}
         />
       )}
@@ -69,14 +54,15 @@ function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
     <Card title="Queue" about={`${count(queue.length, 'job')} waiting for this machine`}>
       <Table
         label="Waiting jobs"
-        heads={['Requester', 'Needs', 'Waited', 'Job']}
+        heads={['Requester', 'Needs', 'Waited', 'Job', '']}
         rows={queue}
         keyOf={({ job }) => job}
         cells={(entry) => [
           <UntrustedText>{requesterName(entry)}</UntrustedText>,
           <UntrustedText>{requestedResourcesText(entry)}</UntrustedText>,
           duration(Math.max(0, Date.now() - entry.sinceAt)),
-          entry.job
+          entry.job,
+          <OwnerActions person={entry} job={{ job: entry.job, isQueued: true }} />
         ]}
       />
     </Card>
@@ -90,15 +76,4 @@ function utilizationText({ usage = [] }: LeaseView): string {
   return percentages.length === 0
     ? '–'
     : `${Math.round(percentages.reduce((sum, each) => sum + each, 0) / percentages.length)} %`
-}
-
-function BanButton({ lease: { requester, friend, knownAs, name } }: { lease: LeaseView }): JSX.Element {
-  const member = knownAs !== undefined && isMemberEntry(knownAs) ? knownAs : undefined
-  const request = ['POST', 'people/bans', { who: friend ?? member ?? requester, endJobs: true }] as const
-  return (
-    <ConfirmButton button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
-      <UntrustedText>{friend ?? knownAs ?? shortPeer(requester)}</UntrustedText> can no longer run jobs here. Their
-      running jobs will be stopped.
-    </ConfirmButton>
-  )
 }

@@ -1,18 +1,21 @@
 /** Lists friends, pending invitations and banned users. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useContext, useState } from 'preact/hooks'
 import { count, DAY_MS } from '../../format/units.ts'
-import type { PeopleView } from '../../../jobs/people/people.ts'
-import { apiRequest, useLive } from '../api.tsx'
-import { DialogButton, Button, ConfirmButton, Field, KEEP_DIALOG_OPEN, formText } from '../parts/controls.tsx'
+import type { Friend, OpenInvitation } from '../../../jobs/people/people.ts'
+import { apiRequest } from '../api.tsx'
+import { DialogButton, ConfirmButton, Field, KEEP_DIALOG_OPEN, formText } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, UntrustedText, LocalOnly } from '../parts/layout.tsx'
+import { banOf, OwnerActions, type Person } from '../parts/owner-actions.tsx'
+import { ViewerContext } from '../parts/viewer.ts'
 
-const POLL_INTERVAL_MS = 15_000
 const INVITATION_TTL_MS = 7 * DAY_MS
 
 export function People(): JSX.Element {
-  const { data, failure } = useLive<PeopleView>('people', POLL_INTERVAL_MS)
+  const { data, failure } = useContext(ViewerContext).people
   const { friends = [], bans = [], invitations = [] } = data ?? {}
+  const friendsBans = friends.map((friend) => banOf(personOf(friend), bans))
+  const otherBans = bans.filter((ban) => !friendsBans.includes(ban))
   return (
     <Card
       title="Friends"
@@ -25,51 +28,75 @@ export function People(): JSX.Element {
       }
     >
       <ErrorNotice failure={failure} />
-      {friends.length + bans.length + invitations.length === 0 && (
+      {data !== undefined && friends.length + bans.length + invitations.length === 0 && (
         <Empty>No friends yet. Invite someone you know.</Empty>
       )}
       <ul class="rows">
-        {friends.map(({ name, machines }) => (
-          <li key={name}>
-            <UntrustedText>{name}</UntrustedText> <span class="muted">{count(machines.length, 'machine')}</span>
-            <LocalOnly>
-              <div class="actions">
-                <ConfirmButton
-                  button="Remove"
-                  of={name}
-                  title="Remove this friend?"
-                  request={['DELETE', `people/friends/${encodeURIComponent(name)}`]}
-                >
-                  After this, <UntrustedText>{name}</UntrustedText> can run jobs here only if this machine accepts jobs
-                  from everyone.
-                </ConfirmButton>
-              </div>
-            </LocalOnly>
-          </li>
+        {friends.map((friend, index) => (
+          <FriendRow key={`friend/${friend.name}`} friend={friend} isBanned={friendsBans[index] !== undefined} />
         ))}
-        {invitations.map(({ name, expiresAt }) => (
-          <li>
-            <UntrustedText>{name}</UntrustedText>{' '}
-            <span class="muted">is invited until {new Date(expiresAt).toLocaleDateString('en')}</span>
-          </li>
+        {[...Map.groupBy(invitations, ({ name }) => name)].map(([name, open]) => (
+          <InvitationRow key={`invitation/${name}`} name={name} open={open} />
         ))}
-        {bans.map(({ name }) => (
-          <li key={name}>
+        {otherBans.map(({ name, peers }) => (
+          <li key={`ban/${name}`}>
             <UntrustedText>{name}</UntrustedText> <span class="state bad">banned</span>
-            <LocalOnly>
-              <div class="actions">
-                <Button
-                  of={name}
-                  onClick={async () => await apiRequest('DELETE', `people/bans/${encodeURIComponent(name)}`)}
-                >
-                  Unban
-                </Button>
-              </div>
-            </LocalOnly>
+            <OwnerActions person={{ requester: peers[0] ?? name, friend: name }} />
           </li>
         ))}
       </ul>
     </Card>
+  )
+}
+
+function personOf({ name, machines }: Friend): Person {
+  return { requester: machines[0]?.peer ?? '', friend: name }
+}
+
+function FriendRow({ friend, isBanned }: { friend: Friend; isBanned: boolean }): JSX.Element {
+  const { name, machines } = friend
+  return (
+    <li>
+      <UntrustedText>{name}</UntrustedText> <span class="muted">{count(machines.length, 'machine')}</span>
+      {isBanned && <span class="state bad">banned</span>}
+      <OwnerActions person={personOf(friend)}>
+        <LocalOnly>
+          <ConfirmButton
+            button="Remove"
+            of={name}
+            title="Remove this friend?"
+            request={['DELETE', `people/friends/${encodeURIComponent(name)}`]}
+          >
+            After this, <UntrustedText>{name}</UntrustedText> can run jobs here only if this machine accepts jobs from
+            everyone.
+          </ConfirmButton>
+        </LocalOnly>
+      </OwnerActions>
+    </li>
+  )
+}
+
+function InvitationRow({ name, open }: { name: string; open: readonly OpenInvitation[] }): JSX.Element {
+  const until = new Date(Math.max(...open.map(({ expiresAt }) => expiresAt))).toLocaleDateString('en')
+  return (
+    <li>
+      <UntrustedText>{name}</UntrustedText>{' '}
+      <span class="muted">
+        has {count(open.length, 'open invitation')}, until {until}
+      </span>
+      <LocalOnly>
+        <div class="actions">
+          <ConfirmButton
+            button="Withdraw"
+            of={`the invitations of ${name}`}
+            title="Withdraw the invitations?"
+            request={['DELETE', `people/invitations/${encodeURIComponent(name)}`]}
+          >
+            The open invitations of <UntrustedText>{name}</UntrustedText> stop working. Machines that have joined stay.
+          </ConfirmButton>
+        </div>
+      </LocalOnly>
+    </li>
   )
 }
 

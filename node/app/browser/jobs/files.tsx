@@ -1,10 +1,11 @@
 /** A job's result files, with downloads and with previews of images, tables and text. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { bytes } from '../../format/units.ts'
+import { bytes, count } from '../../format/units.ts'
 import { apiFetch, useLive } from '../api.tsx'
 import { DialogButton, Button, useAsyncAction } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, Table, TextTable, UntrustedText } from '../parts/layout.tsx'
+import { tablePreview } from './table-preview.ts'
 
 interface ResultDir {
   peer: string
@@ -21,7 +22,6 @@ const POLL_INTERVAL_MS = 60_000
 const INITIAL_ROW_LIMIT = 100
 /** A preview loads at most this much of a file. */
 const PREVIEW_BYTES = 256 * 1024
-const MAX_PREVIEW_ROWS = 500
 const IMAGE_FILE = /\.(?:png|jpe?g|gif|webp|svg)$/i
 const TABLE_FILE = /\.(?:csv|tsv)$/i
 
@@ -41,7 +41,15 @@ export function Files({ job }: { job: string }): JSX.Element {
         )
       )}
       {data !== undefined && files.length === 0 && folders.every(({ reason }) => reason === '') && (
-        <Empty>The program wrote no files.</Empty>
+        <Empty>
+          {folders.some(({ folder }) => folder === '') ? (
+            <>
+              The result has not been downloaded. To get it, run <code>swarm job result {job}</code>
+            </>
+          ) : (
+            'The result has no files.'
+          )}
+        </Empty>
       )}
       <Table
         label="Files"
@@ -56,7 +64,7 @@ export function Files({ job }: { job: string }): JSX.Element {
             bytes(sizeBytes),
             <div class="actions">
               <DialogButton button="View" of={path} title={path} isWide>
-                <FilePreview path={path} address={fileUrl} />
+                <FilePreview path={path} address={fileUrl} isWhole={sizeBytes <= PREVIEW_BYTES} />
               </DialogButton>
               <a class="button" href={fileUrl} download={path.split('/').at(-1)}>
                 Download<span class="unseen"> {path}</span>
@@ -71,14 +79,22 @@ export function Files({ job }: { job: string }): JSX.Element {
   )
 }
 
-function FilePreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
+interface PreviewProps {
+  path: string
+  address: string
+  /** Whether the file is small enough to be loaded in full. */
+  isWhole: boolean
+}
+
+function FilePreview(props: PreviewProps): JSX.Element {
+  const { path, address: fileUrl } = props
   const [isBroken, setBroken] = useState(false)
   if (isBroken) return <Empty>This image could not be loaded. Open it again, or download it.</Empty>
   if (IMAGE_FILE.test(path)) return <img src={fileUrl} alt={path} onError={() => setBroken(true)} />
-  return <TextPreview path={path} address={fileUrl} />
+  return <TextPreview {...props} />
 }
 
-function TextPreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
+function TextPreview({ path, address: fileUrl, isWhole }: PreviewProps): JSX.Element {
   const [text, setText] = useState<string>()
   const { failure, run } = useAsyncAction()
   useEffect(() => {
@@ -87,8 +103,22 @@ function TextPreview({ path, address: fileUrl }: { path: string; address: string
   if (failure !== undefined) return <ErrorNotice failure={failure} />
   if (text === undefined) return <p>…</p>
   if (text.includes('\0')) return <Empty>This is not a text file. Download it to open it.</Empty>
-  const [head = '', ...rows] = text.split(/\r?\n/).filter((line) => line !== '')
-  if (!TABLE_FILE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>
-  const cells = (line: string): string[] => line.split(/\.tsv$/i.test(path) ? '\t' : ',')
-  return <TextTable label={path} heads={cells(head)} rows={rows.slice(0, MAX_PREVIEW_ROWS).map(cells)} />
+  const table = TABLE_FILE.test(path) ? tablePreview(text, /\.tsv$/i.test(path) ? '\t' : ',', isWhole) : undefined
+  if (table === undefined)
+    return (
+      <>
+        {!isWhole && <CutNotice shown={bytes(PREVIEW_BYTES)} />}
+        <pre class="text">{text}</pre>
+      </>
+    )
+  return (
+    <>
+      {table.isCut && <CutNotice shown={count(table.rows.length, 'row')} />}
+      <TextTable label={path} heads={table.heads} rows={table.rows} />
+    </>
+  )
+}
+
+function CutNotice({ shown }: { shown: string }): JSX.Element {
+  return <p class="notice note">This is the start of the file: {shown}. Download it to see the rest.</p>
 }

@@ -10,11 +10,12 @@ import { outcomeText } from '../../job-text/outcome.ts'
 import { GiveUpNotices, useGiveUpWarnings } from '../parts/give-up.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { State, Table, UntrustedText } from '../parts/layout.tsx'
+import { StopJob, StopWorkload } from '../parts/owner-actions.tsx'
 import { commandText } from './command.ts'
 import type { PlacedRow } from './deputy.tsx'
 import { rateText, spentText } from '../../format/cost.ts'
 import { isWorkload, positionOf, type Row } from '../../../workloads/list/page.ts'
-import { hasFailed, type WorkloadRow } from '../../../workloads/list/rows.ts'
+import { hasFailed, isActive, type WorkloadRow } from '../../../workloads/list/rows.ts'
 import {
   commandOf,
   commandPlaceholder,
@@ -30,6 +31,7 @@ const MAX_SHOWN_SCALARS = 3
 export function JobTable({ label, jobs }: { label: string; jobs: readonly PlacedRow[] }): JSX.Element {
   const hasCost = jobs.some(({ cost }) => cost !== undefined)
   const hasDeputy = jobs.some(({ deputy }) => deputy !== undefined)
+  const hasActions = jobs.some(canStop)
   const warnings = useGiveUpWarnings(jobs.flatMap((row) => (isWorkload(row) ? [] : row)))
   return (
     <>
@@ -43,7 +45,8 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Placed
           'Providers',
           'Duration',
           ...(hasCost ? ['Cost'] : []),
-          'Submitted'
+          'Submitted',
+          ...(hasActions ? [''] : [])
         ]}
         rows={jobs}
         keyOf={(row) => `${row.deputy === undefined ? 'own' : 'deputy'}/${positionOf(row).job}`}
@@ -79,17 +82,31 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Placed
           <Providers names={providersOf(row)} />,
           <span class="unbroken">{elapsedText(row) || '–'}</span>,
           ...(hasCost ? [<Cost of={row} />] : []),
-          <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
+          <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>,
+          ...(hasActions ? [canStop(row) && <Stop row={row} />] : [])
         ]}
       />
     </>
   )
 }
 
+/** The deputy's work is stopped by the command. */
+function canStop(row: PlacedRow): boolean {
+  return row.deputy === undefined && (isWorkload(row) ? isActive(row) : row.phase !== 'ended')
+}
+
+function Stop({ row }: { row: Row }): JSX.Element {
+  return (
+    <div class="actions">
+      {isWorkload(row) ? <StopWorkload kind={row.kind} name={row.name} /> : <StopJob job={row.job} name={row.name} />}
+    </div>
+  )
+}
+
 export function WorkloadState({ of }: { of: WorkloadRow }): JSX.Element {
   return (
     <>
-      {hasFailed(of) ? <span class="state bad">{of.state}</span> : <State of={of.state} />} {progressText(of)}
+      <State of={of.state} hasFailed={hasFailed(of)} /> {progressText(of)}
     </>
   )
 }

@@ -9,10 +9,11 @@ import { ago, count, dateTime, duration, listed } from '../../format/units.ts'
 import { nameOf } from '../../job-text/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { apiRequest, useLive } from '../api.tsx'
-import { DialogButton, Button, ConfirmButton, Field, formFlags } from '../parts/controls.tsx'
+import { DialogButton, Button, Field, formFlags } from '../parts/controls.tsx'
 import { GiveUpNotices, useGiveUpWarnings } from '../parts/give-up.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, ErrorNotice, UntrustedText, LocalOnly } from '../parts/layout.tsx'
+import { StopJob } from '../parts/owner-actions.tsx'
 import { commandText } from './command.ts'
 import { Files } from './files.tsx'
 import { uploadNotes, type TimelineView, runAgain } from './job-api.ts'
@@ -104,9 +105,7 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
             </LocalOnly>
           )
         ) : (
-          <ConfirmButton button="Stop" title="Stop this job?" confirm="Stop job" request={['POST', `jobs/${job}/stop`]}>
-            The program can save a checkpoint, and its output files are downloaded.
-          </ConfirmButton>
+          <StopJob job={job} name={name} />
         )}
         {canRunAgain && (
           <LocalOnly>

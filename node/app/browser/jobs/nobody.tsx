@@ -1,11 +1,13 @@
 /** Explains why no provider has accepted a job, and how to fix that. */
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
+import { useContext } from 'preact/hooks'
 import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 import { funnelAdvice, totalAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
+import { ViewerContext } from '../parts/viewer.ts'
 import { QUEUE_TIME, runAgain } from './job-api.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { capitalised } from '../../format/text.ts'
@@ -20,6 +22,7 @@ const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, str
 }
 
 export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null {
+  const { peer } = useContext(ViewerContext)
   const { funnel, outcome, phase, nodes, job, waiting } = view
   if (outcome?.cause !== 'no-provider' && waiting === undefined && phase !== 'waiting') return null
   if (view.waitsFor !== undefined)
@@ -47,7 +50,7 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
   const refusals = funnel.refusals
     .filter(({ code }) => waiting === undefined || (code !== 'busy' && code !== 'draining'))
     .toSorted((a, b) => b.count - a.count)
-  const lines = refusalLines({ refusals }, 'YOUR-PEER-ID')
+  const lines = refusalLines({ refusals }, peer)
   const advice = waiting?.closed === undefined ? (totalAdvice(view) ?? funnelAdvice(funnel, nodes)) : ''
   return (
     <Card
@@ -69,7 +72,7 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
         {refusals.map(({ code, ...refusal }, index) => {
           const [text, flags] = (obstacleIn(refusal) === undefined ? REMEDIES[code] : undefined) ?? []
           return (
-            <li>
+            <li key={code}>
               <span class="grow">{lines[index]}</span>
               {text !== undefined && phase === 'ended' && !IS_REMOTE_VIEWER && (
                 <div class="actions">

@@ -1,6 +1,6 @@
 /** Charts of the metrics that a program reports or logs. Earlier runs with the same name can be overlaid. */
 import type { JSX } from 'preact'
-import { useMemo, useRef, useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { Report } from '../../../jobs/history/reports.ts'
 import type { JobPage, JobView } from '../../../jobs/job.ts'
 import type { LoggedCurve } from '../../../jobs/history/scalars.ts'
@@ -12,12 +12,9 @@ import { Card, ErrorNotice } from '../parts/layout.tsx'
 import { causeText } from '../../../core/text/end-cause.ts'
 
 const MAX_COMPARED_RUNS = 8
-/** The job's status already includes its newest report every two seconds, so the full list is polled less often. */
-const REPORTS_POLL_MS = 60_000
-/** Logged scalars are polled more often until a run reaches this age. */
-const EARLY_PHASE_MS = 600_000
-const EARLY_SCALARS_POLL_MS = 3000
-const SCALARS_POLL_MS = 15_000
+/** A young run is polled more often. The interval of an ended one differs, so its end fetches the last values at once. */
+const POLL_MS = { young: 3000, running: 15_000, ended: 60_000 }
+const YOUNG_FOR_MS = 600_000
 const MAX_CHARTS = 32
 
 interface Metrics {
@@ -34,7 +31,7 @@ interface Run extends Metrics {
 export function Reports({ view }: { view: JobView }): JSX.Element | null {
   const { job, name } = view
   const data = useMetrics(view)
-  const reports = useReports(view, data)
+  const reports = singleMemberReports(data?.reports ?? [])
   const [comparedRuns, setComparedRuns] = useState<ReadonlyMap<string, Run>>(new Map())
   const [filter, setFilter] = useState('')
   if (reports.length === 0 && data?.scalars === undefined) return null
@@ -89,24 +86,10 @@ function loggedCurves({ name, scalars = [] }: Run, metric: string, isCompared: b
   })
 }
 
-/** When a job with scalars ends, the poll interval changes, which triggers an immediate fetch of the final values. */
-function useMetrics({ job, progress, scalars, startedAt, phase }: JobView): Metrics | undefined {
-  const scalarsMs = Date.now() - (startedAt ?? 0) < EARLY_PHASE_MS ? EARLY_SCALARS_POLL_MS : SCALARS_POLL_MS
-  const path = progress !== undefined || scalars !== undefined || phase === 'ended' ? `jobs/${job}/reports` : undefined
-  return useLive<Metrics>(path, scalars === undefined ? REPORTS_POLL_MS : scalarsMs).data
-}
-
-/** Merges the fetched reports with the newer ones received through the job's status. */
-function useReports({ progress }: JobView, data: Metrics | undefined): readonly Report[] {
-  const liveReports = useRef<Report[]>([])
-  return useMemo(() => {
-    const fetched = data?.reports ?? []
-    const isNew = ({ at }: Report): boolean => at > (fetched.at(-1)?.at ?? 0)
-    const latestLiveAt = liveReports.current.at(-1)?.at ?? 0
-    if (progress !== undefined && progress.at > latestLiveAt) liveReports.current.push(progress)
-    liveReports.current = liveReports.current.filter(isNew)
-    return singleMemberReports([...fetched, ...liveReports.current])
-  }, [data, progress?.at])
+function useMetrics({ job, progress, scalars, startedAt = 0, phase }: JobView): Metrics | undefined {
+  const age = phase === 'ended' ? 'ended' : Date.now() - startedAt < YOUNG_FOR_MS ? 'young' : 'running'
+  const mayHaveMetrics = progress !== undefined || scalars !== undefined || phase === 'ended'
+  return useLive<Metrics>(mayHaveMetrics ? `jobs/${job}/reports` : undefined, POLL_MS[age]).data
 }
 
 /**
@@ -139,7 +122,7 @@ function CompareRunsMenu(props: {
   const [failure, setFailure] = useState<Failure>()
   // The first answer stays, or a new run could push a chosen one out of the menu.
   const page = useRef<JobPage>(undefined)
-  const { data } = useLive<JobPage>(page.current ? undefined : `jobs?${query.toString()}`, REPORTS_POLL_MS)
+  const { data } = useLive<JobPage>(page.current ? undefined : `jobs?${query.toString()}`, POLL_MS.ended)
   page.current ??= data
   const jobs = page.current?.jobs.filter(({ job }) => job !== props.job) ?? []
   if (jobs.length === 0) return null

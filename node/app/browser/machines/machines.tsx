@@ -5,6 +5,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { MachineView } from '../../../jobs/machine-schema.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
 import * as text from '../../format/machines.ts'
 import { count } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
@@ -17,11 +18,12 @@ const POLL_INTERVAL_MS = 5000
 const MIN_MACHINES_FOR_SEARCH = 10
 
 /** The `rest` prop is the route after `#/machines/`: the selected machine's peer ID, or empty. */
-export function Machines({ rest: peer }: { rest: string }): JSX.Element {
+export function Machines({ status, rest: peer }: { status: NodeStatus; rest: string }): JSX.Element {
   const { data, failure } = useLive<{ machines: MachineView[] }>('machines', POLL_INTERVAL_MS)
   const machines = data?.machines ?? []
   const selected = machines.find((machine) => machine.peer === peer)
-  if (selected !== undefined) return <MachinePage machine={selected} failure={failure} />
+  if (selected !== undefined)
+    return <MachinePage machine={selected} leases={status.provider.leases} failure={failure} />
   const attentionCount = machines.filter(text.needsAttention).length
   return (
     <>

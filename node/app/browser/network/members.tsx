@@ -1,11 +1,13 @@
 /** The members and open invitations of a managed network. */
 import type { JSX } from 'preact'
+import { MEMBER_PREFIX } from '../../../core/text/only.ts'
 import type { MembersView } from '../../../jobs/members/schema.ts'
 import { OUTDATED_MEMBERS_WARNING } from '../../format/machines.ts'
 import { capitalised } from '../../format/text.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Card, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
+import { OwnerActions } from '../parts/owner-actions.tsx'
 
 const POLL_MS = 10_000
 
@@ -14,12 +16,15 @@ export function Members(): JSX.Element {
   const { members = [], invitations = [], mayBeOutdated = false } = data ?? {}
   return (
     <>
-      <Card title="Members" about="One row for each machine. Admins change the list with swarm network.">
+      <Card
+        title="Members"
+        about="One row for each machine. A ban keeps a person's jobs off your machine. Admins change the list with swarm network."
+      >
         <ErrorNotice failure={failure} />
         {mayBeOutdated && <p class="notice warn">{capitalised(OUTDATED_MEMBERS_WARNING)}.</p>}
         <Table
           label="Members"
-          heads={['Name', 'Role', 'Machine', 'Since', 'Admitted by']}
+          heads={['Name', 'Role', 'Machine', 'Since', 'Admitted by', '']}
           rows={members}
           keyOf={({ peer }) => peer}
           cells={({ name, isAdmin, enforces, peer, admittedAt, byName }) => [
@@ -27,7 +32,8 @@ export function Members(): JSX.Element {
             `${isAdmin ? 'admin' : 'member'}${enforces ? '' : ', enforces nothing'}`,
             <span title={peer}>{shortPeer(peer)}</span>,
             dateTime(admittedAt),
-            <UntrustedText>{byName}</UntrustedText>
+            <UntrustedText>{byName}</UntrustedText>,
+            <OwnerActions person={{ requester: peer, knownAs: MEMBER_PREFIX + name }} />
           ]}
         />
       </Card>

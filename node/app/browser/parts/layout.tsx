@@ -17,7 +17,7 @@ export function Card(props: {
         {props.about !== undefined && <p class="muted">{props.about}</p>}
         {props.action !== undefined && <div class="actions">{props.action}</div>}
       </header>
-      {props.children}
+      <ErrorBoundary of="this card">{props.children}</ErrorBoundary>
     </section>
   )
 }
@@ -40,9 +40,9 @@ const STATE_CLASSES: Readonly<Record<string, string>> = {
   failed: 'bad'
 }
 
-/** The state of a map, a study or a service. */
-export function State({ of }: { of: string }): JSX.Element {
-  return <span class={`state ${STATE_CLASSES[of] ?? 'rest'}`}>{of}</span>
+/** The state of a workload. A map can be `completed` and still have failed. */
+export function State({ of, hasFailed = false }: { of: string; hasFailed?: boolean }): JSX.Element {
+  return <span class={`state ${hasFailed ? 'bad' : (STATE_CLASSES[of] ?? 'rest')}`}>{of}</span>
 }
 
 /** A list of labels and their values. */

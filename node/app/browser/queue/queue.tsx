@@ -18,6 +18,7 @@ import { useLive } from '../api.tsx'
 import { GiveUpNotices } from '../parts/give-up.tsx'
 import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
 import { QueueTimeline } from './timeline.tsx'
+import { OwnerActions, StopJob } from '../parts/owner-actions.tsx'
 
 const POLL_INTERVAL_MS = 5000
 
@@ -84,7 +85,7 @@ function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['stat
     <Card title={capitalised(state)}>
       <Table
         label={`${capitalised(state)} jobs`}
-        heads={['User', 'GPUs', 'Machines', 'Time limit', isWaiting ? 'Estimated start' : 'Ends at the latest']}
+        heads={['User', 'GPUs', 'Machines', 'Time limit', isWaiting ? 'Estimated start' : 'Ends at the latest', '']}
         rows={jobs}
         keyOf={({ id }) => id}
         cells={(job) => [
@@ -100,11 +101,26 @@ function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['stat
             {job.isYielding && <span class="state">yielding</span>}
           </>,
           duration(job.maxTimeMs),
-          timeText(isWaiting ? job.startAt : job.untilAt)
+          timeText(isWaiting ? job.startAt : job.untilAt),
+          <Actions job={job} />
         ]}
       />
       {jobs.some(({ isYielding }) => isYielding) && <p class="muted">{capitalised(YIELDING_NOTE)}.</p>}
       {jobs.length === 0 && <Empty>No machine reports a {state} job.</Empty>}
     </Card>
   )
+}
+
+/** The user can act on her own jobs, and on those that run or wait on this machine. */
+function Actions({ job: { own, hosted, state } }: { job: QueueJob }): JSX.Element | null {
+  if (own !== undefined)
+    return (
+      <div class="actions">
+        <StopJob job={own.job} name={peerText(own.name) || own.job} />
+      </div>
+    )
+  if (hosted === undefined) return null
+  const { job, requester, user, isVerified } = hosted
+  const person = isVerified ? { requester, friend: user } : { requester, knownAs: user }
+  return <OwnerActions person={person} job={{ job, isQueued: state === 'waiting' }} />
 }

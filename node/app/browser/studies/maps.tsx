@@ -1,10 +1,13 @@
 /** The card for a map, with a grid that shows the progress of its pieces. */
 import type { JSX } from 'preact'
+import { hasFailed, mapRow } from '../../../workloads/list/rows.ts'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { count, duration } from '../../format/units.ts'
-import { ConfirmButton } from '../parts/controls.tsx'
-import { Card, State, Table, UntrustedText } from '../parts/layout.tsx'
+import { apiRequest } from '../api.tsx'
+import { Button } from '../parts/controls.tsx'
+import { Card, LocalOnly, State, Table, UntrustedText } from '../parts/layout.tsx'
 import { CostLine } from '../parts/cost.tsx'
+import { StopWorkload } from '../parts/owner-actions.tsx'
 
 /** With more pieces than this, each square represents several. */
 const MAX_SQUARES = 400
@@ -12,27 +15,34 @@ const COLUMNS = 50
 const MAX_ROWS = 20
 
 export function MapCard({ map }: { map: MapView }): JSX.Element {
-  const { name, state, note, reason, pieces, done, failed, leftMs, workers, failures } = map
+  const { name, state, pieces, done, failed, leftMs, workers, failures } = map
+  const row = mapRow(map)
   const etaText = leftMs === undefined ? '' : `, about ${duration(leftMs)} left`
   return (
     <Card
       title={name}
       about={
         <>
-          <State of={state} /> {done} of {count(pieces, 'piece')}
+          <State of={state} hasFailed={hasFailed(row)} /> {done} of {count(pieces, 'piece')}
           {failed > 0 && `, ${failed} failed`}
           {etaText}
         </>
       }
       action={
-        state === 'running' && (
-          <ConfirmButton button="Stop" of={name} title="Stop this map?" request={['POST', `maps/${name}/stop`]}>
-            Finished pieces are kept, and you can resume the map later.
-          </ConfirmButton>
+        state === 'running' ? (
+          <StopWorkload kind="map" name={name} />
+        ) : (
+          done < pieces && (
+            <LocalOnly>
+              <Button of={name} onClick={async () => await apiRequest('POST', `maps/${name}/resume`)}>
+                Resume
+              </Button>
+            </LocalOnly>
+          )
         )
       }
     >
-      {(note || reason) !== '' && <p class="notice warn">{note || reason}</p>}
+      {row.note !== '' && <p class="notice warn">{row.note}</p>}
       <CostLine of={map} />
       <Grid pieces={pieces} done={done} failed={failed} />
       <Table

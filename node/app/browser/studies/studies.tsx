@@ -1,18 +1,21 @@
 /** Lists the studies (hyperparameter searches) with their trials' curves, and the maps. */
 import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { isWorkload } from '../../../workloads/list/page.ts'
+import { studyRow } from '../../../workloads/list/rows.ts'
 import { count } from '../../format/units.ts'
 import { apiRequest, useLive } from '../api.tsx'
 import { DeputyNotes, mergeRows, useDeputyRows } from '../jobs/deputy.tsx'
 import { JobTable } from '../jobs/job-table.tsx'
-import { Button, ConfirmButton } from '../parts/controls.tsx'
+import { Button } from '../parts/controls.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
-import { Card, Empty, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
+import { Card, Empty, ErrorBoundary, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { MapCard } from './maps.tsx'
 import { CostLine } from '../parts/cost.tsx'
 import { NOT_FINITE, trialState } from '../../../workloads/studies/state.ts'
+import { StopWorkload } from '../parts/owner-actions.tsx'
 
 const POLL_INTERVAL_MS = 4000
 const MAX_ROWS = 30
@@ -43,17 +46,28 @@ export function Studies(): JSX.Element {
         </Card>
       )}
       {maps.map((map) => (
-        <MapCard map={map} key={map.name} />
+        <ErrorBoundary key={map.name} of={`the map ${map.name}`}>
+          <MapCard map={map} />
+        </ErrorBoundary>
       ))}
       {studies.map((study) => (
-        <Study study={study} key={study.name} />
+        <ErrorBoundary key={study.name} of={`the study ${study.name}`}>
+          <Study study={study} />
+        </ErrorBoundary>
       ))}
     </>
   )
 }
 
 function Study({ study }: { study: StudyView }): JSX.Element {
-  const { name, state, trials, best, wanted: targetTrials, metric, mode, note, reason } = study
+  const { name, state, trials, best, wanted: targetTrials, metric, mode } = study
+  const { note } = studyRow(study)
+  const [isExhausted, setExhausted] = useState(false)
+  const resume = async (): Promise<void> => {
+    // A study that continues loses the reason for which it had ended.
+    const { reason } = await apiRequest<StudyView>('POST', `studies/${name}/resume`)
+    setExhausted(reason !== '' && state !== 'interrupted')
+  }
   const endedCount = trials.filter(({ endedAt }) => endedAt !== undefined).length
   const notFiniteCount = trials.filter(({ isNotFinite }) => isNotFinite === true).length
   const sorted = trials.toSorted((a, b) => score(b, mode) - score(a, mode))
@@ -68,17 +82,21 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       }
       action={
         state === 'running' ? (
-          <ConfirmButton button="Stop" of={name} title="Stop this study?" request={['POST', `studies/${name}/stop`]}>
-            Running trials are stopped. You can resume the study later.
-          </ConfirmButton>
+          <StopWorkload kind="study" name={name} />
         ) : state === 'completed' || IS_REMOTE_VIEWER ? undefined : (
-          <Button of={name} onClick={async () => await apiRequest('POST', `studies/${name}/resume`)}>
+          <Button of={name} onClick={resume}>
             Resume
           </Button>
         )
       }
     >
-      {(note || reason) !== '' && <p class="notice warn">{note || reason}</p>}
+      {note !== '' && <p class="notice warn">{note}</p>}
+      {isExhausted && endedCount === targetTrials && (
+        <p class="notice note" role="status">
+          No trial is left to resume. For more, raise <code>trials</code> in the study file, and run{' '}
+          <code>swarm tune</code> with it again.
+        </p>
+      )}
       {notFiniteCount > 0 && (
         <p class="notice warn">
           {count(notFiniteCount, 'trial')} reported {NOT_FINITE}.

@@ -1,4 +1,5 @@
 /** Routes that list and read a job's downloaded result files. */
+import { existsSync } from 'node:fs'
 import { extname } from 'node:path'
 import { Readable } from 'node:stream'
 import { Hono } from 'hono'
@@ -30,7 +31,8 @@ export function jobFileRoutes({ node }: ApiContext) {
         if (folder === '' && !missing && upload !== undefined)
           return { peer, name, folder, reason: `uploaded directly to ${upload.url}`, files: [], isCut: false }
         const listed = missing ? { files: [], isCut: false } : await listFiles(folder)
-        return { peer, name, folder, reason, ...listed }
+        const isGone = !missing && folder !== '' && !existsSync(folder)
+        return { peer, name, folder, reason: isGone ? `${folder} was moved or deleted` : reason, ...listed }
       })
       return c.json({ folders: await Promise.all(folders) })
     })

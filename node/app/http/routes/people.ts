@@ -23,6 +23,7 @@ export function peopleRoutes({ node, services }: ApiContext) {
       const { name, expiresAt } = c.req.valid('json')
       return c.json({ invitation: node.people.invite(name, expiresAt) }, 201)
     })
+    .delete('/invitations/:who', who, (c) => c.json({ invitations: node.people.withdraw(c.req.valid('param').who) }))
     .post('/friends', accept('json', FriendJoinSchema), async (c) => {
       const { invitation, name } = c.req.valid('json')
       return c.json(await node.people.join(invitation, name), 201)
