@@ -1,9 +1,9 @@
 /** Dashboards of real nodes, in a real browser. Only the work on the providers is a double. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
-import { type Browser, chromium, type Locator, type Page } from 'playwright-core'
+import type { Page } from 'playwright-core'
 import { Feature } from '../../../protocol/fit/features.ts'
 import { systemClock } from '../../core/clock.ts'
 import { swarmVersion } from '../../core/installation.ts'
@@ -13,12 +13,10 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { type Stage, TestNetwork, unit } from '../../jobs/running/_network.ts'
 import { responseJson, type ApiClient, apiClient } from '../http/client.ts'
 import { serveApi } from '../http/server.ts'
-import { LAUNCH } from './_shown-dashboard.ts'
+import { openPage, WAIT_MS } from './_views.ts'
 
-export const WAIT_MS = 60_000
-const WIDTHS = [1300, 390]
-/** A directory in which the tests save what they see. */
-const SCREENSHOTS = process.env['SCREENSHOTS']
+export { card, look, openPage, press, WAIT_MS } from './_views.ts'
+
 /** At this price a millisecond costs a millionth. */
 export const CHARGING = { price: '3.60USD', chargeFriends: 'true' }
 export const GPU = {
@@ -60,30 +58,11 @@ export const home = mkdtempSync(join(tmpdir(), 'swarm-daily-'))
 process.env['HOME'] = home
 process.env['XDG_CACHE_HOME'] = join(home, 'cache')
 
-let browser: Browser | undefined
-ava.after.always(async () => {
-  await browser?.close()
-  rmSync(home, { recursive: true, force: true })
-})
+ava.after.always(() => rmSync(home, { recursive: true, force: true }))
 
 interface Dashboard {
   page: Page
   client: ApiClient
-}
-
-export async function openPage(t: ExecutionContext, url: string): Promise<Page> {
-  browser ??= await chromium.launch(LAUNCH)
-  const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1300, height: 900 } })
-  const page = await context.newPage()
-  t.teardown(async () => {
-    if (!t.passed) t.log(await page.locator('main').innerText())
-    await context.close()
-  })
-  page.setDefaultTimeout(WAIT_MS)
-  page.on('pageerror', ({ message }) => t.fail(message))
-  await page.goto(url)
-  await page.waitForSelector('main h1')
-  return page
 }
 
 async function clientOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<ApiClient> {
@@ -120,25 +99,6 @@ export async function setUp(
   const anna = await network.start('anna', 'requester', {}, { modelHub: hub.url, ...flags })
   await anna.people.join(lab.people.invite('anna', clock.wallMs() + 60_000), 'lab')
   return { network, lab, anna, ...(await dashboardOf(t, anna, hub.url)) }
-}
-
-export function card(page: Page, title: string | RegExp): Locator {
-  return page.locator('.card', { has: page.getByRole('heading', { name: title, level: 2 }) })
-}
-
-export async function press(within: Page | Locator, name: string): Promise<void> {
-  await within.getByRole('button', { name }).click()
-}
-
-export async function look(t: ExecutionContext, page: Page, name: string): Promise<void> {
-  for (const width of WIDTHS) {
-    await page.setViewportSize({ width, height: 900 })
-    const fits = page.waitForFunction(() => document.documentElement.scrollWidth <= innerWidth)
-    await t.notThrowsAsync(fits, `${name} is wider than ${width} px`)
-    if (SCREENSHOTS === undefined) continue
-    mkdirSync(SCREENSHOTS, { recursive: true })
-    await page.screenshot({ path: join(SCREENSHOTS, `${name}-${width}.png`), fullPage: true })
-  }
 }
 
 export function textFile(name: string, text: string): { name: string; mimeType: string; buffer: Buffer } {
