@@ -36,7 +36,7 @@ export interface ProviderSettings extends ChargeSettings {
   banned?: PeerId[]
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
-  /** The longest lease. Read it with `maxTermOf`, since the network's limit can replace it. */
+  /** The longest lease. It may be the network's limit, from which `maxTermOf` exempts the owner. */
   maxTermMs: number
   /** What the admins of a managed network have set. Default: no limits. */
   limits?: NetworkLimits
@@ -121,15 +121,15 @@ export interface NetworkLimits {
   gpus?: number
   /** The users with another limit, as `memberNames` has them. */
   gpusByUser?: Readonly<Record<string, number | 'none'>>
-  /** Replaces the provider's `maxTermMs`. Absent if its owner has set that herself. */
-  maxTermMs?: number
+  /** Set if the provider's `maxTermMs` is the network's: the longest lease of its owner's jobs. */
+  ownersMaxTermMs?: number
   /** The nodes of this machine's owner, which have no limits here. */
   exempt: readonly PeerId[]
 }
 
 /** The longest lease that a requester gets here. */
 export function maxTermOf({ maxTermMs, limits }: ProviderSettings, requester: PeerId): number {
-  return limits?.maxTermMs === undefined || limits.exempt.includes(requester) ? maxTermMs : limits.maxTermMs
+  return limits?.exempt.includes(requester) === true ? (limits.ownersMaxTermMs ?? maxTermMs) : maxTermMs
 }
 
 export function limitsGpus({ limits }: ProviderSettings): boolean {

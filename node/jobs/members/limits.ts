@@ -1,7 +1,7 @@
 /** A managed network's limits, as users see them and as this node's provider applies them. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Limits, Roll } from '../../../protocol/network/members/roll.ts'
-import type { NetworkLimits, ProviderSettings } from '../../../protocol/provider-settings.ts'
+import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { userOf } from '../../../protocol/provider/bidding/fair-share.ts'
 import type { LimitsView } from './schema.ts'
 
@@ -17,11 +17,11 @@ export interface LimitedProvider {
   hasOwnMaxTerm: boolean
 }
 
-export function limitsField(
+export function withLimits(
   roll: Roll | undefined,
   { self, settings, hasOwnMaxTerm }: LimitedProvider
-): { limits?: NetworkLimits } {
-  if (roll === undefined) return {}
+): ProviderSettings {
+  if (roll === undefined) return settings
   const { gpus, exceptions, maxTimeMs } = roll.limits
   const { owners = [], memberNames = {}, deputyUsers = {} } = settings
   const userAt = (peer: PeerId): string => userOf({ settings }, peer)
@@ -29,11 +29,14 @@ export function limitsField(
   const gpusByUser = [...exceptions].flatMap(([name, limit]) =>
     roll.machinesOf(name).map(({ peer }) => [userAt(peer), limit] as const)
   )
+  const limitsTime = maxTimeMs !== 'none' && !hasOwnMaxTerm
   return {
+    ...settings,
+    ...(limitsTime && { maxTermMs: maxTimeMs }),
     limits: {
       ...(gpus !== 'none' && { gpus }),
       gpusByUser: Object.fromEntries(gpusByUser),
-      ...(maxTimeMs !== 'none' && !hasOwnMaxTerm && { maxTermMs: maxTimeMs }),
+      ...(limitsTime && { ownersMaxTermMs: Math.max(settings.maxTermMs, maxTimeMs) }),
       exempt: [...new Set([self, ...owners, ...ownNodes])]
     }
   }

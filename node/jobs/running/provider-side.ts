@@ -24,7 +24,7 @@ import type {
   ProviderPatch,
   ProviderView
 } from '../node.ts'
-import { limitsField } from '../members/limits.ts'
+import { withLimits } from '../members/limits.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { EVERYBODY, servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { needsConfinement, type StrangersRefused, strangersRefused } from '../../core/offering/confinement.ts'
@@ -99,6 +99,7 @@ export class ProviderSide implements Provider {
     const { imageSpace, host } = this.#parts.hosting
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
+    const applied = state.provider.live.settings
     const leases = leaseViews(state)
     const queue = queueViews(state.provider, this.#parts.self, this.#parts.clock)
     const parties = leases.length + queue.length === 0 ? undefined : this.#parts.people.parties
@@ -121,7 +122,7 @@ export class ProviderSide implements Provider {
         queue:
           queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...describeRequester(entry.requester) })),
         endIdleMs: this.#parts.config.endIdleMs,
-        networkMaxTermMs: state.provider.live.settings?.limits?.maxTermMs,
+        networkMaxTermMs: applied?.limits?.ownersMaxTermMs === undefined ? undefined : applied.maxTermMs,
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
         isolation: this.#isolation,
@@ -323,8 +324,8 @@ export class ProviderSide implements Provider {
     this.#appliedAt = this.#parts.clock.wallMs()
     const schedule = { windows: this.#times.windows(this.#appliedAt), ...(closed && { closedBy: closed.by }) }
     const named = { ...effectiveSettings, ...schedule, ...names, sharesWithAnyone }
-    const limits = limitsField(this.#parts.managed.roll, { self, settings: named, hasOwnMaxTerm: this.#hasOwnMaxTerm })
-    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: { ...named, ...limits } } })
+    const limited = withLimits(this.#parts.managed.roll, { self, settings: named, hasOwnMaxTerm: this.#hasOwnMaxTerm })
+    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: limited } })
     interpreter.report({ type: 'contacts', contacts })
     // Every connected peer sees the topics, which name the GPU models and the region.
     const mayShowTopics = contacts.isPrivate === true || advertAudience(effectiveSettings) === undefined

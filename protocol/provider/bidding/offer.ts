@@ -297,7 +297,7 @@ function fitProblem(
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
   // The network's limit shortens a job that names no time, however low it is.
-  const isShortened = needs.termMs === DEFAULT_TERM_MS && settings.limits?.maxTermMs !== undefined
+  const isShortened = needs.termMs === DEFAULT_TERM_MS && settings.limits?.ownersMaxTermMs !== undefined
   return (
     needsProblem(settings, needs, isShortened ? Infinity : maxTermOf(settings, from)) ??
     sizeProblem(transition, from, needs) ??

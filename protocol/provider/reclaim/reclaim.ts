@@ -2,6 +2,7 @@
 import { MAX_GRACE_MS } from '../../limits.ts'
 import { EndCause, type JobId, type PeerId, ReasonCode, type UnitOffer } from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'
+import { maxTermOf } from '../../provider-settings.ts'
 import { needsProblem } from '../bidding/offer.ts'
 import { hoursProblem } from '../hours.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
@@ -38,7 +39,8 @@ export function planReclaim(
   if (settings?.offering !== true) return 'closed'
   // Nothing keeps the other providers free while the guests save their work.
   if (entry.needs.nodes > 1) return 'multiNode'
-  if (needsProblem(settings, entry.needs) ?? hoursProblem(settings, entry.needs, wallMs)) return 'noRoom'
+  const maxTermMs = maxTermOf(settings, entry.requester)
+  if (needsProblem(settings, entry.needs, maxTermMs) ?? hoursProblem(settings, entry.needs, wallMs)) return 'noRoom'
   const active = Object.values(state.table.leases).filter(
     ({ phase }) => takesUnits(phase) && phase !== LeasePhase.stopping
   )

@@ -4,10 +4,9 @@ import { withTotalGpus } from '../../fit/total.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { DEFAULT_TERM_MS } from '../../limits.ts'
 import type { PeerId, Requirements } from '../../messages/messages.ts'
-import type { NetworkLimits } from '../../provider-settings.ts'
 import { createRng } from '../../rng.ts'
 import { hash, SEEDS } from '../_seeds.ts'
-import { asMember } from './scenario.ts'
+import { asMember, type LabLimits } from './scenario.ts'
 import { NO_FAULTS } from '../network.ts'
 import { simulate } from '../run.ts'
 import { gangSpec, type JobPlan, type Scenario, settingsOf, unitOf } from '../scenario.ts'
@@ -30,7 +29,7 @@ function gpus(count: number, nodes = 1): Partial<Requirements> {
 }
 
 /** Runs these jobs on three providers with two GPUs each. */
-function runLab(seed: number, jobs: JobPlan[], limits: Omit<NetworkLimits, 'exempt'>, more: Partial<Scenario> = {}) {
+function runLab(seed: number, jobs: JobPlan[], limits: LabLimits, more: Partial<Scenario> = {}) {
   const nodes = Object.keys(MEMBERS).map((self) => {
     const settings = settingsOf(self, PROVIDERS.includes(self), [unitOf(`${self}:0`), unitOf(`${self}:1`)])
     return asMember({ self, settings, skewMs: 0, driftPpm: 0 }, MEMBERS, limits)
