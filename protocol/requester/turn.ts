@@ -41,6 +41,8 @@ export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'tur
     if (hasRun && other.state !== JobState.waiting && restartsAge(other.spec.needs, needs))
       sinceAt = Math.max(sinceAt, other.endedAt ?? transition.at.wallMs)
   }
-  const adds = state.hasGpuLimit === true && LEASED_STATES.includes(job.state) && { adds: addedGpus(job) }
+  // An offer for a new member has the next attempt's number, under which the job has no gang.
+  const isRecruiting = state.hasGpuLimit === true && LEASED_STATES.includes(job.state)
+  const adds = isRecruiting && { adds: addedGpus(transition.job(job.job)) }
   return { turn: { queuedAt: queuedAt(job), sinceAt, inUse: isPrivate ? unitsInUse(state, needs) : 0, ...adds } }
 }

@@ -10,6 +10,7 @@ import { asMember, type LabLimits } from './scenario.ts'
 import { NO_FAULTS } from '../network.ts'
 import { simulate } from '../run.ts'
 import { gangSpec, type JobPlan, type Scenario, settingsOf, unitOf } from '../scenario.ts'
+import { SYNC_COMMAND } from '../world.ts'
 
 const PROVIDERS = ['p0', 'p1', 'p2']
 const MEMBERS = { p0: 'olga', p1: 'pia', p2: 'pia', laptop: 'anna', desk: 'anna', ben: 'ben' }
@@ -109,6 +110,22 @@ test('a job that waits for its limit keeps no GPU from others', (t) => {
     t.deepEqual(new Set(outcomes), new Set(['succeeded']), `seed ${seed}`)
     for (const job of bens) t.is(lineOf('job:waiting', job), undefined, `seed ${seed}`)
     t.like(lineOf('job:waiting', last), { queue: { jobs: 1, place: 1 } }, `seed ${seed}`)
+  }
+})
+
+test('a Ray job grows only to the limit', (t) => {
+  const job = { ...jobOf('laptop', 100, { maxNodes: 3 }, 200_000), demand: [{ atMs: 0, nodes: 3 }] }
+  for (const limit of [2, 3]) t.is(runLab(0, [job], { gpus: limit }).peakOf('laptop'), limit)
+})
+
+test('a job that uses the whole limit still gets a replacement for a member', (t) => {
+  for (const how of ['crash', 'replace'] as const) {
+    const job = jobOf('laptop', 100, { nodes: 2, minNodes: 1, sync: 'local', perNode: true })
+    job.spec.command = [SYNC_COMMAND, '120000']
+    const faults: Scenario['faults'] = [{ type: 'rank', rank: 1, how, atMs: 15_000, forMs: 100_000 }]
+    const { outcomes, lineOf } = runLab(0, [job], { gpus: 2 }, { faults, healAtMs: 150_000 })
+    t.deepEqual(outcomes, ['succeeded'], how)
+    t.like(lineOf('job:member-joined', job), { attempt: 1 }, how)
   }
 })
 

@@ -36,6 +36,12 @@ test.serial('a lab invites and removes, and a join that fails changes nothing', 
   t.regex(table, /\nanna +admin +anna-pc .*\nben +member +ben-pc .* anna\ncarl +invited +until /)
   t.regex((await ben.run('network', 'remove', 'anna')).stderr, /no admin of lab; ask anna/)
 
+  await anna.run('network', 'limit', '--gpus', '2', '--max-time', '2d')
+  await anna.run('network', 'limit', 'carl', '--gpus', 'none')
+  t.regex((await ben.run('network', 'limit')).stdout, /\neach member +2 +2d\ncarl +no limit +2d\n/)
+  t.regex((await ben.run('network', 'audit')).stdout, / anna +limited +carl: no GPU limit/)
+  t.like(await ben.json('provider'), { networkMaxTermMs: 172_800_000 })
+
   t.regex((await anna.run('network', 'remove', 'ben')).stderr, /^removed ben, with 1 machine; to undo: /)
   await until(async () => /anna removed this machine from lab/.test((await ben.run('status')).stderr), 'ben says so')
   t.regex((await anna.run('network', 'members', '--all')).stdout, /\nben +removed /)
