@@ -9,7 +9,7 @@ import { NEEDS, Stage } from '../../testnet/local/_stage.ts'
 import type { TestnetOptions } from '../../testnet/local/plan.ts'
 import { ROOT } from '../root.ts'
 import { Terminal } from './_terminal.ts'
-import { missingLines, stepsOf } from './transcript.ts'
+import { missingLines, questionsIn, stepsOf } from './transcript.ts'
 
 export interface Network extends Pick<TestnetOptions, 'cpus' | 'memoryMib' | 'prepare' | 'homes'> {
   /** Default: anna. */
@@ -46,6 +46,8 @@ export interface PageOptions {
   replace?: Record<string, string | ((reader: Reader) => string)>
   /** The page is about which provider gets a job. Otherwise they may swap roles. */
   namesProviders?: boolean
+  /** Types the commands in a pseudo-terminal. The page must then show every question, with its answer. */
+  showsQuestions?: boolean
   /** Checks what the page does not show, or undoes what it has changed. */
   after?: (reader: Reader) => Promise<unknown> | void
 }
@@ -77,7 +79,12 @@ async function follow(page: string, options: PageOptions, reader: Reader, alike:
       continue
     }
     for (const [part, act] of Object.entries(before)) if (step.command.includes(part)) await act(reader)
-    const { code, output } = await at(step.machine).type(withCopies(adapt(step.command), reader.printed))
+    const shown = questionsIn(step.output)
+    const replies = shown.map(([question, answer]): [string, string] => [question, `${answer}\n`])
+    const command = withCopies(adapt(step.command), reader.printed)
+    const { code, output } = await at(step.machine).type(command, options.showsQuestions ? replies : undefined)
+    const unshown = options.showsQuestions ? questionsIn(output).slice(shown.length) : []
+    problems.push(...unshown.map(([question]) => `${step.command}: also asked: ${question}`))
     reader.printed += output
     const missing = missingLines(step.output, output, alike)
     if (code !== step.exitCode) problems.push(`${step.command}: exited with ${code}`)
@@ -94,6 +101,15 @@ export async function useNewNode({ t, at }: Reader, machine: string): Promise<vo
   await at(machine).run(`unset SWARM_NETWORK SWARM_ALLOW SWARM_BOOTSTRAP
     export SWARM_DATA_DIR=~/data SWARM_LISTEN=/ip4/0.0.0.0/tcp/4102 SWARM_MESH_PORTS=51900-51909`)
   t.teardown(async () => void (await at(machine).type('swarm stop --force')))
+}
+
+/** Replaces the nodes of these machines by new installations, whose names and networks nobody has set. */
+export async function reinstall({ stage: { testnet }, at }: Reader, machines: readonly string[]): Promise<void> {
+  for (const machine of machines) {
+    await testnet.stop(at(machine).node)
+    await testnet.replaceNode(at(machine).node)
+    await at(machine).run('unset SWARM_NAME SWARM_NETWORK SWARM_ALLOW SWARM_ONLY')
+  }
 }
 
 async function befriend(stage: Stage, names: string[]): Promise<void> {

@@ -2,6 +2,8 @@
 import { spawn } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { defaultDataDir } from '../../node/core/config/paths.ts'
 import { cacheFolder } from '../../node/core/disk/user-folders.ts'
 import { Running, withTimeout } from '../../testnet/local/_running.ts'
@@ -51,19 +53,25 @@ export class Terminal {
     writeFileSync(path, text)
   }
 
-  /** `output` is stdout and stderr in one. It goes to a file, so that a command with `&` keeps no pipe open. */
-  async type(command: string): Promise<{ code: number | null; output: string }> {
+  /**
+   * `output` is stdout and stderr in one. It goes to a file, so that a command with `&` keeps no pipe open.
+   * @param replies if given, the command runs in a pseudo-terminal, and these answer its questions
+   */
+  async type(command: string, replies?: ReadonlyArray<[prompt: string, input: string]>): Promise<{ code: number | null; output: string }> {
     const log = join(this.#dir, `${this.#typed++}.log`)
     const script = `cd "$1"; trap "env -0 > '${log}.env'" EXIT; set -o pipefail\n${command}`
     const gpuMachine = this.node.env['GPU_MACHINE']
     const mounts = gpuMachine === undefined ? [] : [`--mount=/proc/${gpuMachine}/ns/mnt`]
-    const bash = ['bash', '-c', script, 'bash', this.#env['PWD'] ?? '']
+    const bash = [...(replies === undefined ? [] : inTerminal(replies)), 'bash', '-c', script, 'bash', this.#env['PWD'] ?? '']
     const [file = '', ...args] = inNamespace(this.node.namespace, [...mounts, ...bash])
     const out = openSync(log, 'a')
     const child = spawn(file, args, { env: this.#env, stdio: ['ignore', out, out], detached: true })
     closeSync(out)
     if (child.pid !== undefined) this.#groups.add(child.pid)
-    const output = (): string => readFileSync(log, 'utf8').replaceAll(this.home, '/home/you')
+    const output = (): string => {
+      const text = readFileSync(log, 'utf8').replaceAll(this.home, '/home/you')
+      return replies === undefined ? text : plainLines(text)
+    }
     const { code } = await withTimeout(new Running(child).ended, () => `${command}\n${output()}`)
     // Another program may get the id of one that has ended.
     for (const group of this.#groups) if (!signalGroup(group, 0)) this.#groups.delete(group)
@@ -83,6 +91,11 @@ export class Terminal {
   close(): void {
     for (const group of this.#groups) signalGroup(group, 'SIGKILL')
   }
+}
+
+/** What a terminal draws over a line becomes a line of its own. */
+function plainLines(drawn: string): string {
+  return stripVTControlCharacters(drawn.replaceAll('\u001b[1G', '\r')).replaceAll(/\r+\n?/g, '\n')
 }
 
 function signalGroup(group: number, signal: 0 | 'SIGKILL'): boolean {

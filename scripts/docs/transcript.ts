@@ -37,6 +37,14 @@ export function stepsOf(markdown: string): Array<ShownCommand | ShownFile> {
   })
 }
 
+/** A question ends with its default, as in `[y/N]` or `? [2]`. What the reader types follows. */
+const QUESTION = /^(.*(?:\[y\/N\]|\[Y\/n\]|\? \[\w+\])) ?(.*)$/gm
+
+/** The questions in a command's output, each with its answer. */
+export function questionsIn(output: string): Array<[question: string, answer: string]> {
+  return Array.from(output.matchAll(QUESTION), ([, question = '', answer = '']) => [question, answer])
+}
+
 /** Patterns for output that differs between runs, with their replacements. */
 const NORMALIZATIONS: Array<[RegExp, string]> = [
   [/\b[a-z]-[0-9a-f]{16}\b/g, 'ID'],

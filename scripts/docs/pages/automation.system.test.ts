@@ -1,10 +1,10 @@
-import { pagesOn } from '../_reader.ts'
+import { pagesOn, reinstall } from '../_reader.ts'
 
 const page = pagesOn({
   requesters: ['laptop', 'runner'],
   hasGpus: true,
   // Only the project key lets the runner in.
-  env: (name): Record<string, string> => (name === 'anna' ? { SWARM_ALLOW: 'friends' } : {})
+  env: (name) => ({ SWARM_PUBLIC_DHT: 'false', SWARM_MAP_PORTS: 'false', ...(name === 'anna' && { SWARM_ALLOW: 'friends' }) })
 })
 
 page('docs/start/install.md')
@@ -32,7 +32,13 @@ trials: 2
 
 page('docs/guides/deputy.md', { prepare: ({ at }) => at().save('train.py', TRAIN) })
 page('docs/start/overnight.md', {
-  prepare: ({ at }) => {
+  showsQuestions: true,
+  prepare: async (reader) => {
+    const { at } = reader
+    await reinstall(reader, ['laptop', 'anna'])
+    await at('anna').run('swarm network new lab --name anna && swarm provider set --allow everyone')
+    await at().run(`swarm join '${/swarm:\S+/.exec(await at('anna').run('swarm network invite carl'))?.[0]}'`)
+    await reader.stage.event(at('anna').node, ({ event }) => event === 'gpu:passed', 'a GPU test')
     const files = { 'train.py': TRAIN, 'steps.yaml': STEPS, 'trial.py': TRIAL, 'study.yaml': STUDY }
     for (const [name, text] of Object.entries(files)) at().save(name, text)
   },

@@ -1,7 +1,7 @@
 import { TIMEOUT_MS } from '../../../testnet/local/_running.ts'
 import { until } from '../../../testnet/local/process.ts'
 import { ROOT } from '../../root.ts'
-import { pagesOn, type Reader, useNewNode } from '../_reader.ts'
+import { pagesOn, type Reader, reinstall, useNewNode } from '../_reader.ts'
 
 /** A time zone in which it is noon now, so that Ben's workstation is outside its hours. */
 const offset = new Date().getUTCHours() - 12
@@ -21,17 +21,19 @@ const page = pagesOn({
 page('docs/start/share-a-lab.md', {
   machine: 'anna',
   after: ({ t, printed }) => void t.regex(printed, /^epoch 8/m),
-  prepare: async ({ stage: { testnet }, at }) => {
-    for (const name of ['laptop', 'ben', 'anna']) {
-      await testnet.stop(at(name).node)
-      await testnet.replaceNode(at(name).node)
-      await at(name).run('unset SWARM_NETWORK SWARM_ALLOW')
-    }
+  namesProviders: true,
+  showsQuestions: true,
+  prepare: async (reader) => {
+    const { at } = reader
+    await reinstall(reader, ['laptop', 'ben', 'anna'])
+    // Carl does not use sudo.
+    await at('laptop').run(`unset SWARM_OFFER
+      swarm() { setpriv --bounding-set -net_admin,-sys_admin swarm "$@"; }; export -f swarm`)
     await at('laptop').run(`cp '${ROOT}/testnet/examples/train/train.py' .`)
   },
   replace: LATEST_INVITATION,
   before: {
-    'swarm providers': async ({ stage, at }) => {
+    '--hours 18-8': async ({ stage, at }) => {
       for (const node of stage.providers) await stage.event(node, ({ event }) => event === 'gpu:passed', 'a GPU test')
       const findsBoth = async (): Promise<true | undefined> =>
         (await at('laptop').type('swarm providers')).output.match(/ 2\/2 /g)?.length === 2 || undefined
@@ -48,7 +50,7 @@ page('docs/providers/members.md', {
   prepare: async (reader) => {
     for (const name of ['anna', 'ben', 'laptop']) {
       await useNewNode(reader, name)
-      await reader.at(name).run('export SWARM_OFFER=false')
+      await reader.at(name).run('export SWARM_OFFER=false; unset SWARM_NAME')
     }
   },
   replace: LATEST_INVITATION

@@ -118,7 +118,8 @@ export async function removeMember(invocation: Invocation<{ undo?: true; yes?: t
 
 /** Such as `anna's tower (…VEeWJnVQ)`. */
 export function machineText({ name, machine, peer }: ChangedMachine): string {
-  return `${name === '' ? '' : `${name}'s `}${plain(machine) || 'machine'} (${shortPeer(peer)})`
+  const hasOwnName = machine !== '' && machine !== name
+  return `${name === '' ? '' : `${name}'s `}${hasOwnName ? plain(machine) : 'machine'} (${shortPeer(peer)})`
 }
 
 /** Members behind NAT reach each other only through a public node. */
