@@ -57,12 +57,22 @@ export class Terminal {
    * `output` is stdout and stderr in one. It goes to a file, so that a command with `&` keeps no pipe open.
    * @param replies if given, the command runs in a pseudo-terminal, and these answer its questions
    */
-  async type(command: string, replies?: ReadonlyArray<[prompt: string, input: string]>): Promise<{ code: number | null; output: string }> {
+  async type(
+    command: string,
+    replies?: ReadonlyArray<[prompt: string, input: string]>
+  ): Promise<{ code: number | null; output: string }> {
     const log = join(this.#dir, `${this.#typed++}.log`)
     const script = `cd "$1"; trap "env -0 > '${log}.env'" EXIT; set -o pipefail\n${command}`
     const gpuMachine = this.node.env['GPU_MACHINE']
     const mounts = gpuMachine === undefined ? [] : [`--mount=/proc/${gpuMachine}/ns/mnt`]
-    const bash = [...(replies === undefined ? [] : inTerminal(replies)), 'bash', '-c', script, 'bash', this.#env['PWD'] ?? '']
+    const bash = [
+      ...(replies === undefined ? [] : inTerminal(replies)),
+      'bash',
+      '-c',
+      script,
+      'bash',
+      this.#env['PWD'] ?? ''
+    ]
     const [file = '', ...args] = inNamespace(this.node.namespace, [...mounts, ...bash])
     const out = openSync(log, 'a')
     const child = spawn(file, args, { env: this.#env, stdio: ['ignore', out, out], detached: true })

@@ -4,7 +4,11 @@ const page = pagesOn({
   requesters: ['laptop', 'runner'],
   hasGpus: true,
   // Only the project key lets the runner in.
-  env: (name) => ({ SWARM_PUBLIC_DHT: 'false', SWARM_MAP_PORTS: 'false', ...(name === 'anna' && { SWARM_ALLOW: 'friends' }) })
+  env: (name) => ({
+    SWARM_PUBLIC_DHT: 'false',
+    SWARM_MAP_PORTS: 'false',
+    ...(name === 'anna' && { SWARM_ALLOW: 'friends' })
+  })
 })
 
 page('docs/start/install.md')
