@@ -14,6 +14,8 @@ import { DEPUTY_COMMAND, HOST_VARIABLE } from '../control.ts'
 const MAIN = fileURLToPath(new URL('../../app/cli/main.ts', import.meta.url))
 /** Where the public index keeps its files. */
 const PUBLIC_INDEX_FILES = 'files.pythonhosted.org'
+/** The public hub redirects to hosts in these domains for large files. Users' Spaces have another domain. */
+const PUBLIC_HUB_DOMAINS = ['hf.co', 'huggingface.co']
 const INDEX_VARIABLE = /^PIP_((EXTRA_)?INDEX_URL|FIND_LINKS|NO_INDEX)$/
 const CERTIFICATE_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE', 'PIP_CERT']
 /** The sandbox has no interface from which its node could tell the host's LAN. The gateway decides. */
@@ -25,6 +27,8 @@ export interface DeputyEnvironment {
   readOnly: string[]
   /** The owner's model hub and package indexes, which every job may use. */
   mirrors: string[]
+  /** The domains in which that hub keeps its files. */
+  hubDomains: string[]
 }
 
 export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' | 'p2p'>): Promise<DeputyEnvironment> {
@@ -75,6 +79,7 @@ export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' |
     mirrors: [
       ...urls.flatMap(({ protocol, host: name }) => (protocol === 'https:' ? name : [])),
       ...(urls.some(({ href }) => href.startsWith(PUBLIC_INDEX)) ? [PUBLIC_INDEX_FILES] : [])
-    ]
+    ],
+    hubDomains: urls.some(({ origin }) => origin === PUBLIC_HUB) ? PUBLIC_HUB_DOMAINS : []
   }
 }

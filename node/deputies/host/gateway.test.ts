@@ -2,7 +2,10 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
+import { resolveConfig } from '../../core/config/load.ts'
 import { addOwnNetworks } from '../../machine/egress/own-networks.ts'
+import type { Facilities } from '../../jobs/hosted/facilities.ts'
+import { environmentOf } from './environment.ts'
 import { Gateway } from './gateway.ts'
 
 interface Case {
@@ -71,6 +74,32 @@ test.serial("the host's own networks are not public, whatever their addresses", 
   const own = ['11.1.1.7', '11.2.2.2', '[2a00:1:2:3::4]', '[::ffff:11.1.1.7]']
   for (const host of [...own, '11.3.3.3', '[2a00:9::1]']) await gateway.serve(`${host}:443`, duplexPair()[1])
   t.deepEqual(opened, ['11.3.3.3', '2a00:9::1'])
+})
+
+/** Whether a deputy without data hosts may connect. No double touches the network. */
+async function reaches(modelHub: string | undefined, authority: string, address = '11.3.3.3'): Promise<boolean> {
+  const { config } = resolveConfig({ flags: { modelHub } })
+  const p2p = { self: 'host', dial: async () => await Promise.reject(new Error('no node')), addrs: () => [] }
+  const { mirrors, hubDomains } = await environmentOf({ config, p2p: p2p as unknown as Facilities['p2p'] })
+  let isOpened = false
+  const gateway = new Gateway({
+    p2p,
+    hosts: () => mirrors,
+    domains: hubDomains,
+    resolve: async () => [{ address, family: 4 }],
+    open: async () => void (isOpened = true)
+  })
+  await gateway.serve(authority, duplexPair()[1])
+  return isOpened
+}
+
+test("the public hub's large files are reachable without data hosts, and nothing else is", async (t) => {
+  for (const host of ['huggingface.co', 'cdn-lfs-us-1.hf.co', 'us.aws.cdn.hf.co', 'transfer.xethub.hf.co'])
+    t.true(await reaches(undefined, `${host}:443`), host)
+  for (const authority of ['nothf.co:443', 'hf.co.example.org:443', 'app.hf.space:443', 'cdn-lfs.hf.co:22'])
+    t.false(await reaches(undefined, authority), authority)
+  t.false(await reaches(undefined, 'cdn-lfs.hf.co:443', '192.168.1.1'))
+  for (const hub of ['none', 'https://hub.example']) t.false(await reaches(hub, 'cdn-lfs.hf.co:443'), hub)
 })
 
 test('a malformed target is refused', async (t) => {

@@ -1,4 +1,5 @@
 /** A deputy's only way out of its sandbox: connections to the nodes of this network, and to the allowed data hosts. */
+import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { STATUS_CODES } from 'node:http'
@@ -21,7 +22,10 @@ export interface GatewayOptions {
   p2p: Pick<P2p, 'dial' | 'addrs'>
   /** The `dataHosts` setting as it applies to the deputy's user now, and the owner's hub and package indexes. */
   hosts: () => readonly string[]
+  /** Their subdomains are allowed, like public data hosts. */
+  domains?: readonly string[]
   /** For tests. */
+  resolve?: (host: string) => Promise<LookupAddress[]>
   now?: () => number
   open?: typeof openSocket
 }
@@ -64,14 +68,15 @@ export class Gateway {
     const [, host, digits] = /^\[?([\w.:-]{1,253})\]?:(\d{1,5})$/.exec(authority) ?? []
     const url = URL.parse(`https://${authority}`)
     if (host === undefined || url === null) return 400
-    const { hosts, open = openSocket } = this.#options
+    const { hosts, domains = [], resolve = resolveHost, open = openSocket } = this.#options
     const port = Number(digits)
     const access = hostAccess(hosts(), url)
+    const mayBePublic = access === 'public' || domains.some((domain) => url.hostname.endsWith(`.${domain}`))
     let status = 403
     // Connect to exactly the address that was checked, to prevent DNS rebinding.
-    for (const { address: ip } of await lookup(host, { all: true })) {
+    for (const { address: ip } of await resolve(host)) {
       const multiaddr = `/ip${isIP(ip)}/${ip}/tcp/${port}`
-      const isWeb = access === 'listed' || (access === 'public' && port === HTTPS_PORT && isPublicAddress(ip))
+      const isWeb = access === 'listed' || (mayBePublic && port === HTTPS_PORT && isPublicAddress(ip))
       if (!isWeb && !(await this.#isPeer(multiaddr))) continue
       const socket = await open(ip, port)
       if (socket !== undefined) return socket
@@ -108,6 +113,10 @@ export class Gateway {
       return false
     }
   }
+}
+
+async function resolveHost(host: string): Promise<LookupAddress[]> {
+  return await lookup(host, { all: true })
 }
 
 async function openSocket(host: string, port: number): Promise<Socket | undefined> {

@@ -55,7 +55,7 @@ export class DeputySandbox {
     await mkdir(home, { recursive: true, mode: 0o700 })
     const logBytes = (await lstat(log).catch(() => undefined))?.size ?? 0
     if (logBytes > MAX_LOG_BYTES) await rename(log, `${log}.1`)
-    const { mirrors, ...program } = await environmentOf(facilities)
+    const { mirrors, hubDomains, ...program } = await environmentOf(facilities)
     // The uid follows from the name, so it rarely changes.
     const name = hash('sha256', `deputy ${p2p.self} ${user}`).slice(0, 10)
     const spec = { ...program, ...isolationOf(config.deputyMemoryMib), name, folder: home, logFile: log }
@@ -65,7 +65,7 @@ export class DeputySandbox {
       throw error
     })
     const hosts = (): string[] => [...dataHostsFor(config.dataHosts, isOwnOrFriend(user)), ...mirrors]
-    return new DeputySandbox(child, new Gateway({ p2p, hosts }), destroy)
+    return new DeputySandbox(child, new Gateway({ p2p, hosts, domains: hubDomains }), destroy)
   }
 
   /** Resolves once no process of the deputy is left. */
