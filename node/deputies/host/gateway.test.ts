@@ -1,5 +1,6 @@
+import type { LookupAddress } from 'node:dns'
 import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { type AddressInfo, createServer, isIP } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { resolveConfig } from '../../core/config/load.ts'
@@ -10,12 +11,14 @@ import { Gateway } from './gateway.ts'
 
 interface Case {
   isPeer?: boolean
+  /** The addresses of every name. */
+  addresses?: string[]
   own?: (address: string) => string
   hosts?: (authority: string) => string[]
 }
 
 /** The gateway's only target is an echo server of the test. */
-async function setUp(t: ExecutionContext, { isPeer = false, own, hosts = () => [] }: Case) {
+async function setUp(t: ExecutionContext, { isPeer = false, addresses, own, hosts = () => [] }: Case) {
   const seen = { connections: 0, handshakes: 0, now: 0 }
   const server = createServer((socket) => {
     seen.connections++
@@ -31,7 +34,8 @@ async function setUp(t: ExecutionContext, { isPeer = false, own, hosts = () => [
     return 'peer'
   }
   const p2p = { dial, addrs: () => (own === undefined ? [] : [own(address)]) }
-  const gateway = new Gateway({ p2p, hosts: () => hosts(authority), now: () => seen.now })
+  const resolve = addresses && (async () => addresses.map((ip) => ({ address: ip, family: isIP(ip) })))
+  const gateway = new Gateway({ p2p, hosts: () => hosts(authority), now: () => seen.now, resolve })
   t.teardown(() => {
     gateway.setOpen(false)
     server.close()
@@ -48,6 +52,7 @@ const CASES: Array<[string, Case, number]> = [
   ['a node of the network', { isPeer: true }, 200],
   ["the host's own node", { own: (address) => `${address}/p2p/self` }, 200],
   ['a listed data host', { hosts: (authority) => [authority] }, 200],
+  ['a host whose first addresses fail', { hosts: (authority) => [authority], addresses: ['::1', '127.0.0.1'] }, 200],
   ['another server', {}, 403],
   ["a server whose port begins like the host's", { own: (address) => `${address}0/p2p/self` }, 403],
   ['a local server, if public hosts are allowed', { hosts: () => ['on'] }, 403],
@@ -67,7 +72,7 @@ for (const [title, options, expected] of CASES)
 test.serial("the host's own networks are not public, whatever their addresses", async (t) => {
   const opened: string[] = []
   // Neither double touches the network.
-  const open = async (ip: string): Promise<undefined> => void opened.push(ip)
+  const open = async ([first]: LookupAddress[]): Promise<undefined> => void opened.push(first!.address)
   const p2p = { dial: async () => await Promise.reject(new Error('no node')), addrs: () => [] }
   const gateway = new Gateway({ p2p, hosts: () => ['on'], open })
   t.teardown(addOwnNetworks(() => ['11.1.1.0/24', '11.2.2.2', '2a00:1:2::/56']))
@@ -100,6 +105,20 @@ test("the public hub's large files are reachable without data hosts, and nothing
     t.false(await reaches(undefined, authority), authority)
   t.false(await reaches(undefined, 'cdn-lfs.hf.co:443', '192.168.1.1'))
   for (const hub of ['none', 'https://hub.example']) t.false(await reaches(hub, 'cdn-lfs.hf.co:443'), hub)
+})
+
+test("a host's public addresses share one connection attempt, so that a silent one cannot use up its time", async (t) => {
+  const attempts: string[][] = []
+  const found = ['2a00:9::1', '2a00:9::2', '192.168.1.1', '11.3.3.3']
+  // No double touches the network.
+  const gateway = new Gateway({
+    p2p: { dial: async () => await Promise.reject(new Error('no node')), addrs: () => [] },
+    hosts: () => ['on'],
+    resolve: async () => found.map((address) => ({ address, family: isIP(address) })),
+    open: async (addresses) => void attempts.push(addresses.map(({ address }) => address))
+  })
+  await gateway.serve('store.example:443', duplexPair()[1])
+  t.deepEqual(attempts, [['2a00:9::1', '2a00:9::2', '11.3.3.3']])
 })
 
 test('a malformed target is refused', async (t) => {

@@ -3,7 +3,7 @@ import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { STATUS_CODES } from 'node:http'
-import { connect, isIP, type Socket } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { type Duplex, pipeline } from 'node:stream'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { hostAccess } from '../../files/web/host-policy.ts'
@@ -12,6 +12,8 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 
 const MAX_TUNNELS = 256
 const CONNECT_TIMEOUT_MS = 8000
+/** Node abandons an address after this time, and its default is too short for a slow link. */
+const ATTEMPT_TIMEOUT_MS = 2000
 /** The handshakes of one deputy must neither occupy the host's dialer nor serve as a port scan. */
 const MAX_HANDSHAKES_AT_ONCE = 16
 const MAX_HANDSHAKES_PER_MINUTE = 240
@@ -72,13 +74,16 @@ export class Gateway {
     const port = Number(digits)
     const access = hostAccess(hosts(), url)
     const mayBePublic = access === 'public' || domains.some((domain) => url.hostname.endsWith(`.${domain}`))
+    const isWeb = (ip: string): boolean =>
+      access === 'listed' || (mayBePublic && port === HTTPS_PORT && isPublicAddress(ip))
+    const addresses = await resolve(host)
+    const webAddresses = addresses.filter(({ address }) => isWeb(address))
+    if (webAddresses.length > 0) return (await open(webAddresses, port)) ?? 502
     let status = 403
-    // Connect to exactly the address that was checked, to prevent DNS rebinding.
-    for (const { address: ip } of await resolve(host)) {
-      const multiaddr = `/ip${isIP(ip)}/${ip}/tcp/${port}`
-      const isWeb = access === 'listed' || (mayBePublic && port === HTTPS_PORT && isPublicAddress(ip))
-      if (!isWeb && !(await this.#isPeer(multiaddr))) continue
-      const socket = await open(ip, port)
+    for (const each of addresses) {
+      const multiaddr = `/ip${each.family}/${each.address}/tcp/${port}`
+      if (!(await this.#isPeer(multiaddr))) continue
+      const socket = await open([each], port)
       if (socket !== undefined) return socket
       this.#verifiedAt.delete(multiaddr)
       status = 502
@@ -119,8 +124,22 @@ async function resolveHost(host: string): Promise<LookupAddress[]> {
   return await lookup(host, { all: true })
 }
 
-async function openSocket(host: string, port: number): Promise<Socket | undefined> {
-  const socket = connect({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: MINUTE_MS })
+/**
+ * Connects to exactly the addresses that were checked, to prevent DNS rebinding. Node alternates between their families,
+ * so a route that silently drops IPv6 costs one attempt.
+ */
+async function openSocket(addresses: LookupAddress[], port: number): Promise<Socket | undefined> {
+  const socket = connect({
+    // Node calls `lookup` only for a name.
+    host: 'checked.invalid',
+    lookup: (_host, _options, callback) => process.nextTick(callback, null, addresses),
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: ATTEMPT_TIMEOUT_MS,
+    port,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: MINUTE_MS
+  })
   return await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) }).then(
     () => socket.on('error', () => {}),
     () => void socket.destroy()
