@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../../protocol/messages/messages.ts'
@@ -45,6 +46,19 @@ test('a router with NAT-PMP forwards a port until the node stops, also if it los
   await stopped(mapper, table)
   while (existsSync(file)) await yieldToEventLoop()
   t.is(mapper.endpoint('udp', 51_820), undefined)
+})
+
+test.serial('a router with NAT-PMP that has restarted forwards the port again within a minute', async (t) => {
+  const { port, table } = await natPmpRouter(t)
+  const { mapper } = mapperOf(t, async () => natPmp(GATEWAY, port))
+  mock.timers.enable({ apis: ['setTimeout'] })
+  t.teardown(() => mock.timers.reset())
+  await opened(mapper, 'udp', 51_820)
+  table.clear()
+  mock.timers.tick(60_000)
+  const deadline = AbortSignal.timeout(30_000)
+  while (table.size === 0 && !deadline.aborted) await yieldToEventLoop()
+  t.deepEqual([...table.keys()], ['udp 51820'])
 })
 
 test('by UPnP, a port that another machine has is neither taken from it nor given back for it', async (t) => {

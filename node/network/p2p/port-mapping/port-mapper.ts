@@ -1,7 +1,7 @@
 /**
  * Requests port mappings from the router, over NAT-PMP or UPnP.
  *
- * Mappings last at most 20 minutes and are renewed after half of their lifetime, so those of a crashed node expire. Some
+ * Mappings last at most 20 minutes and are renewed within half of their lifetime, so those of a crashed node expire. Some
  * routers support only permanent mappings, so they are also recorded in a file, and the next start deletes any leftovers.
  */
 import type * as z from 'zod'
@@ -19,6 +19,8 @@ import { readState } from '../../../core/state/state-files.ts'
 
 const LIFETIME_SECONDS = 1200
 const RENEW_MS = 600_000
+/** A router forgets its mappings when it restarts. With NAT-PMP, renewing one costs no more than asking about that. */
+const NAT_PMP_RENEW_MS = 60_000
 const RETRY_MS = 60_000
 const MIN_RENEW_MS = 500
 /** Timeouts for router discovery, the NAT-PMP probe, and each later request. */
@@ -119,7 +121,9 @@ export class PortMapper {
   #renewWithin(maxMs: number): void {
     if (this.#stopping.signal.aborted) return
     const halves = [...this.#mappings.values()].map(({ openUntilAt }) => (openUntilAt - Date.now()) / 2)
-    const ms = Math.max(MIN_RENEW_MS, Math.min(maxMs, ...halves.filter((half) => half > 0)))
+    const limits = halves.filter((half) => half > 0)
+    if (limits.length > 0 && this.#view.method === 'NAT-PMP') limits.push(NAT_PMP_RENEW_MS)
+    const ms = Math.max(MIN_RENEW_MS, Math.min(maxMs, ...limits))
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => void this.renew(), ms).unref()
   }
