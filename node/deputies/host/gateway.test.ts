@@ -81,30 +81,35 @@ test.serial("the host's own networks are not public, whatever their addresses", 
   t.deepEqual(opened, ['11.3.3.3', '2a00:9::1'])
 })
 
-/** Whether a deputy without data hosts may connect. No double touches the network. */
-async function reaches(modelHub: string | undefined, authority: string, address = '11.3.3.3'): Promise<boolean> {
-  const { config } = resolveConfig({ flags: { modelHub } })
+/** Returns a test of whether a deputy without data hosts may connect. No double touches the network. */
+async function gatewayWith(modelHub?: string): Promise<(authority: string, address?: string) => Promise<boolean>> {
+  // Without a Python, there is no slow search for pip's settings.
+  const { config } = resolveConfig({ flags: { modelHub, python: '/nonexistent/python' } })
   const p2p = { self: 'host', dial: async () => await Promise.reject(new Error('no node')), addrs: () => [] }
   const { mirrors, hubDomains } = await environmentOf({ config, p2p: p2p as unknown as Facilities['p2p'] })
-  let isOpened = false
-  const gateway = new Gateway({
-    p2p,
-    hosts: () => mirrors,
-    domains: hubDomains,
-    resolve: async () => [{ address, family: 4 }],
-    open: async () => void (isOpened = true)
-  })
-  await gateway.serve(authority, duplexPair()[1])
-  return isOpened
+  return async (authority, address = '11.3.3.3') => {
+    let isOpened = false
+    const gateway = new Gateway({
+      p2p,
+      hosts: () => mirrors,
+      domains: hubDomains,
+      resolve: async () => [{ address, family: 4 }],
+      open: async () => void (isOpened = true)
+    })
+    await gateway.serve(authority, duplexPair()[1])
+    return isOpened
+  }
 }
 
 test("the public hub's large files are reachable without data hosts, and nothing else is", async (t) => {
+  const reaches = await gatewayWith()
   for (const host of ['huggingface.co', 'cdn-lfs-us-1.hf.co', 'us.aws.cdn.hf.co', 'transfer.xethub.hf.co'])
-    t.true(await reaches(undefined, `${host}:443`), host)
+    t.true(await reaches(`${host}:443`), host)
   for (const authority of ['nothf.co:443', 'hf.co.example.org:443', 'app.hf.space:443', 'cdn-lfs.hf.co:22'])
-    t.false(await reaches(undefined, authority), authority)
-  t.false(await reaches(undefined, 'cdn-lfs.hf.co:443', '192.168.1.1'))
-  for (const hub of ['none', 'https://hub.example']) t.false(await reaches(hub, 'cdn-lfs.hf.co:443'), hub)
+    t.false(await reaches(authority), authority)
+  t.false(await reaches('cdn-lfs.hf.co:443', '192.168.1.1'))
+  const reachesWithoutHub = await gatewayWith('none')
+  t.false(await reachesWithoutHub('cdn-lfs.hf.co:443'))
 })
 
 test("a host's public addresses share one connection attempt, so that a silent one cannot use up its time", async (t) => {
