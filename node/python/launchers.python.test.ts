@@ -318,3 +318,37 @@ test('the advice for wrong ranks depends on how the training was started', async
   await t.throwsAsync(launch('train.py', underTorchrun), { message: /ranks\. Use torchrun's RANK/ })
   await t.throwsAsync(launch('train.py', withLightning), { message: /on each\. To use it, replace --total-gpus/ })
 })
+
+/** A stand-in for torch that records the backend of each barrier. */
+const BARRIERS = `class Group:
+    def __init__(self, config): self.config, self.collectives, self.bound_device_id = config, 0, None
+    def _get_sequence_number_for_group(self): return self.collectives
+class GroupMember: WORLD = Group("cuda:nccl")
+used, created = [], []
+def init_process_group(): pass
+def get_backend_config(group): return group.config
+def new_group(backend, timeout): return created.append(backend) or Group(backend)
+def barrier(group=None, async_op=False, device_ids=None): used.append((group or GroupMember.WORLD).config)`
+
+for (const [title, gpus, program, expected] of [
+  ['barriers before the first collective avoid the GPUs', '3,2', 'barrier(); barrier(world)', ['gloo', 'gloo']],
+  ['a later barrier uses the chosen GPU', '3,2', 'barrier(); world.collectives += 1; barrier()', ['gloo', 'cuda:nccl']],
+  ['a barrier with a device is left alone', '3,2', 'barrier(device_ids=[1])', ['cuda:nccl']],
+  ['a group with a device is left alone', '3,2', 'world.bound_device_id = 1; barrier()', ['cuda:nccl']],
+  ['a barrier of some ranks is left alone', '3,2', 'barrier(Group("cuda:nccl"))', ['cuda:nccl']],
+  ['equal members are left alone', '2,2', 'barrier()', ['cuda:nccl']]
+] as const)
+  test(`with a total, ${title}`, async (t) => {
+    const files = {
+      'torch/__init__.py': '',
+      'torch/distributed/__init__.py': 'from .distributed_c10d import *',
+      'torch/distributed/distributed_c10d.py': BARRIERS,
+      'train.py': `import json
+from torch.distributed import *
+world = GroupMember.WORLD
+${program}
+assert len(created) <= 1
+print(json.dumps(used))`
+    }
+    t.deepEqual((await launch('train.py', { env: { SWARM_NODE_GPUS: gpus }, files })).argv, [...expected])
+  })
