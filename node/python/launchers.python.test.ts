@@ -352,3 +352,29 @@ print(json.dumps(used))`
     }
     t.deepEqual((await launch('train.py', { env: { SWARM_NODE_GPUS: gpus }, files })).argv, [...expected])
   })
+
+/** Resolves with the GPUs of the workers of a stand-in for DeepSpeed, which uses its accelerator as 0.20 does. */
+async function deepspeedGpus(visible: string, slots: number[]): Promise<string[]> {
+  const files = {
+    'deepspeed/accelerator/cuda_accelerator.py': `class CUDA_Accelerator:
+    def visible_devices_envs(self): return ["CUDA_VISIBLE_DEVICES"]
+    def set_visible_devices_envs(self, env, slots): env["CUDA_VISIBLE_DEVICES"] = ",".join(map(str, slots))`,
+    'start.py': `import json, os
+from deepspeed.accelerator.cuda_accelerator import CUDA_Accelerator
+accelerator, env = CUDA_Accelerator(), dict(os.environ)
+[name] = accelerator.visible_devices_envs()
+numbers = [int(word) for word in env.pop(name, "").split(",") if word]
+accelerator.set_visible_devices_envs(env, numbers or ${JSON.stringify(slots)})
+assert env[name]
+print(json.dumps(env["CUDA_VISIBLE_DEVICES"].split(",")))`
+  }
+  return (await launch('start.py', { isPerNode: false, env: { CUDA_VISIBLE_DEVICES: visible }, files })).argv
+}
+
+test("DeepSpeed's workers get the leased GPUs, also if these are named by UUID", async (t) => {
+  t.deepEqual(await deepspeedGpus('GPU-c,GPU-d', [0, 1]), ['GPU-c', 'GPU-d'])
+  t.deepEqual(await deepspeedGpus('GPU-c,GPU-d', [1]), ['GPU-d'])
+  t.deepEqual(await deepspeedGpus('MIG-a', [0]), ['MIG-a'])
+  t.deepEqual(await deepspeedGpus('1,0', []), ['1', '0'])
+  await t.throwsAsync(deepspeedGpus('MIG-a', [0, 1]), { message: /asks for GPU 1, but this job has 1 here/ })
+})

@@ -43,6 +43,7 @@ def _install() -> None:
         observe("ray._private.runtime_env.context", lazy("_swarm_ray.env_agent", "add_plugin"))
         observe("ray._private.external_storage", lazy("_swarm_ray.roots", "spill_here"))
     observe("ray._private.runtime_env.working_dir", lazy("_swarm_files.ray_copies", "install"))
+    require("deepspeed.accelerator.cuda_accelerator", lazy("_swarm_hooks.gpu_uuids", "keep_in_deepspeed"))
     if "SWARM_NODE_RANK" in os.environ:
         observe("torch.distributed.distributed_c10d", lazy("_swarm_ray.groups", "watch"))
         observe("torch.optim.optimizer", lazy("_swarm_ray.groups", "watch_steps"))
