@@ -10,10 +10,13 @@ export interface Replayed {
   gpus: string
   /** What the loop over processes prints each time. */
   processes: string
+  /** A field of `--query-gpu` that this driver does not have. */
+  unknownField?: string
 }
 
 /** Returns the folder, in which `started` has the id of each process that was started. */
-export async function replayNvidiaSmi(t: ExecutionContext, { gpus, processes }: Replayed): Promise<string> {
+export async function replayNvidiaSmi(t: ExecutionContext, replayed: Replayed): Promise<string> {
+  const { gpus, processes, unknownField = 'no.field' } = replayed
   const folder = await mkdtemp(join(tmpdir(), 'swarm-smi-'))
   t.teardown(() => rm(folder, { recursive: true, force: true }))
   await writeFile(join(folder, 'gpus'), gpus)
@@ -22,6 +25,7 @@ export async function replayNvidiaSmi(t: ExecutionContext, { gpus, processes }: 
 cd ${folder} || exit 1
 echo $$ >> started
 case "$*" in
+  *${unknownField}*) echo 'Field "${unknownField}" is not a valid field to query.'; exit 2 ;;
   *--query-gpu*-l*) file=gpus ;;
   *-d\\ PIDS*-l*) file=processes ;;
   *) exit 2 ;;

@@ -64,6 +64,20 @@ async function startedIn(t: ExecutionContext, folder: string): Promise<number[]>
   return pids
 }
 
+test.serial('the video engines are measured, and a driver without their fields still gives the others', async (t) => {
+  const row = 'GPU-aa, 00000000:18:00.0, 0, 400, 24564, 50, 90, 450'
+  for (const [replayed, videoPct] of [
+    [{ gpus: `${row}, [N/A], 63\n` }, 63],
+    [{ gpus: `${row}\n`, unknownField: 'utilization.encoder' }, undefined]
+  ] as const) {
+    await replayNvidiaSmi(t, { ...replayed, processes: PROCESSES })
+    const sampler = new SmiSampler({ gpus: GPUS, clock: systemClock })
+    t.teardown(() => sampler.close())
+    const [sample] = await next(sampler, (all) => all.length > 0)
+    t.like(sample, { utilisationPct: 0, memoryUsedMib: 400, videoPct })
+  }
+})
+
 test.serial('GPUs and MIG slices have their values and processes, from two programs that run on', async (t) => {
   const folder = await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   const sampler = new SmiSampler({ gpus: GPUS, clock: systemClock })

@@ -6,7 +6,14 @@ import type { Clock } from '../../core/clock.ts'
 import type { NvidiaGpu } from '../../machine/gpu/nvidia-rows.ts'
 import { SupervisedProcess } from './endless-program.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
-import { GPU_FIELDS, type GpuRow, type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
+import {
+  GPU_FIELDS,
+  type GpuRow,
+  type InstanceProcess,
+  parseGpuRow,
+  ProcessReader,
+  VIDEO_FIELDS
+} from './smi-output.ts'
 
 const GPU_INTERVAL_S = 5
 const PROCESS_INTERVAL_S = 10
@@ -44,18 +51,26 @@ export class SmiSampler implements GpuSamples {
   constructor(options: SamplerOptions) {
     this.#options = options
     const reader = new ProcessReader((busId, processes) => this.#processes.set(busId, this.#timestamp(processes)))
-    const shared = { silenceMs: IDLE_TIMEOUT_MS, firstPauseMs: options.firstPauseMs }
-    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${GPU_INTERVAL_S}`]
     // AMD GPUs have no nvidia-smi.
     if (options.gpus.length === 0) return
-    this.#programs = [
-      new SupervisedProcess({ ...shared, argv: ['nvidia-smi', ...query], onLine: (line) => this.#onGpu(line) }),
-      new SupervisedProcess({
-        ...shared,
-        argv: ['nvidia-smi', '-q', '-d', 'PIDS', '-l', `${PROCESS_INTERVAL_S}`],
-        onLine: (line) => reader.read(line)
-      })
-    ]
+    const withVideo = this.#run(gpuQuery([...GPU_FIELDS, ...VIDEO_FIELDS]), (line) => {
+      if (!line.includes('not a valid field')) return this.#onGpu(line)
+      void withVideo.close().catch(() => {})
+      this.#run(gpuQuery(GPU_FIELDS), (row) => this.#onGpu(row))
+    })
+    this.#run(['-q', '-d', 'PIDS', '-l', `${PROCESS_INTERVAL_S}`], (line) => reader.read(line))
+  }
+
+  #run(args: string[], onLine: (line: string) => void): SupervisedProcess {
+    const { firstPauseMs } = this.#options
+    const program = new SupervisedProcess({
+      argv: ['nvidia-smi', ...args],
+      onLine,
+      silenceMs: IDLE_TIMEOUT_MS,
+      firstPauseMs
+    })
+    this.#programs.push(program)
+    return program
   }
 
   latest(uuid: string): GpuSample | undefined {
@@ -108,12 +123,16 @@ export class SmiSampler implements GpuSamples {
   }
 }
 
+function gpuQuery(fields: readonly string[]): string[] {
+  return [`--query-gpu=${fields.join(',')}`, '--format=csv,noheader,nounits', '-l', `${GPU_INTERVAL_S}`]
+}
+
 /**
  * The driver reports neither utilisation nor memory use for a MIG slice, only its processes and their memory.
  * Temperature and power are those of the whole GPU.
  */
 function sampleOfSlice(
-  { utilisationPct: _, memoryUsedMib: _used, processes: _all, ...parentGpu }: GpuSample,
+  { utilisationPct: _, videoPct: _video, memoryUsedMib: _used, processes: _all, ...parentGpu }: GpuSample,
   { uuid, vramMib, gpuInstance, computeInstance }: NvidiaGpu['mig'][number],
   all: readonly InstanceProcess[] | undefined
 ): GpuSample {

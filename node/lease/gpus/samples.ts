@@ -15,6 +15,8 @@ export interface GpuSample {
   /** Wall clock. */
   atMs: number
   utilisationPct?: number
+  /** The utilization of the video encoder or decoder, whichever is higher. */
+  videoPct?: number
   memoryUsedMib?: number
   memoryTotalMib?: number
   temperatureC?: number

@@ -13,6 +13,9 @@ export const GPU_FIELDS = [
   'power.limit'
 ]
 
+/** Further columns, which older drivers reject. `utilization.gpu` counts only kernels. */
+export const VIDEO_FIELDS = ['utilization.encoder', 'utilization.decoder']
+
 export interface GpuRow extends Omit<GpuSample, 'atMs' | 'processes'> {
   /** The PCI bus ID, such as `00000000:3B:00.0`. The process list identifies GPUs by it. */
   busId: string
@@ -21,9 +24,13 @@ export interface GpuRow extends Omit<GpuSample, 'atMs' | 'processes'> {
 /** Parses one row of `--query-gpu`. Returns undefined for an error message or an unresponsive GPU. */
 export function parseGpuRow(line: string): GpuRow | undefined {
   const [uuid = '', busId = '', ...rest] = line.split(',').map((part) => part.trim())
-  if (!/^GPU-[0-9a-f-]+$/i.test(uuid) || rest.length !== GPU_FIELDS.length - 2) return undefined
-  const [utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW] = rest.map(numberOf)
-  const values = { utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW }
+  const extraColumns = rest.length + 2 - GPU_FIELDS.length
+  if (!/^GPU-[0-9a-f-]+$/i.test(uuid) || ![0, VIDEO_FIELDS.length].includes(extraColumns)) return undefined
+  const numbers = rest.map(numberOf)
+  const [utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW, ...video] = numbers
+  const knownVideo = video.filter((pct) => pct !== undefined)
+  const videoPct = knownVideo.length === 0 ? undefined : Math.max(...knownVideo)
+  const values = { utilisationPct, videoPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW }
   if (Object.values(values).every((value) => value === undefined)) return undefined
   return { uuid, busId, ...onlyFiniteValues(values) }
 }

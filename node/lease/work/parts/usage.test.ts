@@ -60,7 +60,7 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
 
 interface Moment {
   /** Of the second GPU. The first is always idle. */
-  sample?: Pick<GpuSample, 'utilisationPct'> | 'missing'
+  sample?: Pick<GpuSample, 'utilisationPct' | 'videoPct'> | 'missing'
   gapMs?: number
   isPreparing?: boolean
   haveBytes?: number
@@ -72,6 +72,7 @@ const INTERRUPTIONS: Array<[title: string, moment: Moment, isIdle: boolean]> = [
   ['a few percent of use', { sample: { utilisationPct: 4 } }, true],
   ['a little traffic', { receivedBytes: 10_000 }, true],
   ['one busy GPU', { sample: { utilisationPct: 5 } }, false],
+  ['a busy video encoder', { sample: { utilisationPct: 0, videoPct: 60 } }, false],
   ['an unknown utilization', { sample: {} }, false],
   ['a GPU that the driver does not list', { sample: 'missing' }, false],
   ['a gap in the samples', { gapMs: 60_000 }, false],

@@ -122,7 +122,8 @@ export class LeaseUsage {
     this.feed.end()
   }
 
-  #onGpuSamples(samples: readonly GpuSample[]): void {
+  #onGpuSamples(allSamples: readonly GpuSample[]): void {
+    const samples = allSamples.map(withVideoUse)
     const at = this.#options.clock.wallMs()
     for (const sample of samples) {
       const { utilisationPct, memoryUsedMib: memoryMib, temperatureC, powerW, memoryTotalMib } = sample
@@ -174,4 +175,10 @@ export class LeaseUsage {
 
 function bytesOf({ receivedBytes = 0, sentBytes = 0 }: UsedResources): number {
   return receivedBytes + sentBytes
+}
+
+/** A job that only transcodes runs no kernels, but it uses its GPU. */
+function withVideoUse(sample: GpuSample): GpuSample {
+  const { utilisationPct, videoPct = 0 } = sample
+  return utilisationPct === undefined ? sample : { ...sample, utilisationPct: Math.max(utilisationPct, videoPct) }
 }
