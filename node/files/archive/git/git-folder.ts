@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { deflateSync } from 'node:zlib'
 import type * as z from 'zod'
 import { pacer } from '../../../core/disk/file-calls.ts'
+import { bytesOf } from '../byte-names.ts'
 import type { SelectedEntry } from '../select.ts'
 import type { Repository } from '../upload-root.ts'
 import { type Algorithm, encodeIndex } from './index-file.ts'
@@ -84,7 +85,7 @@ function contentsOf(
   commit: string | undefined,
   algorithm: Algorithm
 ): Contents {
-  const { branch } = state
+  const { branch, ignored = [] } = state
   const shallow = history?.shallow ?? (commit === undefined ? [] : [commit])
   const contents: Contents = new Map()
   const add = (path: string, content?: Buffer | string): void => {
@@ -100,6 +101,7 @@ function contentsOf(
   const format = algorithm === 'sha256' && SHA256_SETTINGS
   add('.git/config', configText({ ...STAT_SETTINGS, ...state.settings, ...format, ...user }))
   if (shallow.length > 0) add('.git/shallow', shallow.map((id) => `${id}\n`).join(''))
+  if (ignored.length > 0) add('.git/info/exclude', bytesOf(ignored.map(excludeLine).join('')))
   add('.git/refs/heads')
   if (branch !== '' && commit !== undefined) add(`.git/refs/heads/${branch}`, `${commit}\n`)
   add('.git/refs/tags')
@@ -113,6 +115,11 @@ function contentsOf(
   for (const { id, type, content } of state.objects.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
     add(`.git/objects/${id.slice(0, 2)}/${id.slice(2)}`, deflateSync(withHeader(type, Buffer.from(content, 'base64'))))
   return contents
+}
+
+/** A pattern for exactly this path. No pattern can have a line break, so a wildcard stands for one. */
+function excludeLine(path: string): string {
+  return `/${path.replaceAll(/[\\*?[ ]/g, '\\$&').replaceAll(/[\r\n]/g, '?')}\n`
 }
 
 function configText(settings: GitState['settings']): string {

@@ -58,10 +58,16 @@ export async function readGitState(
     ...history,
     branch: head?.branch ?? (await reader.optional('symbolic-ref', 'HEAD'))?.replace(/^refs\/heads\//, '') ?? '',
     files: withStatus(indexed, changes),
+    ignored: await readIgnored(reader),
     settings,
     user: hasHistory ? await readUser(reader) : undefined,
     warnings: [...history.warnings, ...submoduleWarnings(changes)]
   }
+}
+
+async function readIgnored(reader: GitReader): Promise<string[]> {
+  const paths = await reader.records(['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'])
+  return paths.map((path) => path.replace(/\/$/, ''))
 }
 
 async function readWithoutHistory(reader: GitReader, commit: string | undefined): Promise<SentObjects> {

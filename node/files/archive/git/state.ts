@@ -34,6 +34,8 @@ export const GitStateSchema = z.object({
   /** Empty if HEAD is detached. */
   branch: Path.or(z.literal('')),
   files: z.array(TrackedFileSchema),
+  /** The untracked files and directories that git ignores, also by rules that are not in the repository's files. */
+  ignored: z.array(z.string()).optional(),
   objects: z.array(GitObjectSchema),
   settings: z.record(z.string().regex(/^\w+\.\w+$/), z.string().regex(/^\w+$/)),
   /** `user.name` and `user.email`, without which a job cannot commit or stash. They are sent only with the history. */

@@ -41,7 +41,9 @@ export class UploadedFiles {
     // `git diff` reads a changed file's old content even to list its name, in case the file was only touched.
     const lacksOldContent = files.some(({ status, id }) => status === 'modified' && !ids.has(id))
     const settings = { ...state.settings, ...(lacksOldContent && { 'diff.autoRefreshIndex': 'false' }) }
-    return { ...state, files, objects, settings, warnings: [...state.warnings, ...absenceWarnings(absent)] }
+    // The job learns no name that it does not get anyway.
+    const ignored = state.ignored?.filter((path) => this.#entries.has(path))
+    return { ...state, files, ignored, objects, settings, warnings: [...state.warnings, ...absenceWarnings(absent)] }
   }
 
   async #fitClean(file: TrackedFile): Promise<TrackedFile> {
