@@ -20,6 +20,9 @@ _SQLITE_HEADER = b"SQLite format 3\0"
 _AT_FDCWD, _STATX_BTIME, _STATX_BYTES, _BTIME_OFFSET = -100, 0x800, 256, 80
 _SHARED_MAPPING = re.compile(rb" rw.s \S+ \S+ \S+ +(/.*)")
 _TAIL_BYTES = 4096
+# NFS, CIFS and SMB2, as `statfs` names them.
+_NETWORK_FILE_SYSTEMS = (0x6969, 0xFF534D42, 0xFE534D42)
+_STATFS_BYTES = 256
 _LIBC = ctypes.CDLL(None)
 
 # The kernel sends this when a writer waits for a lease, and by default it ends the process.
@@ -118,8 +121,14 @@ def _refuses_lease(place: str) -> bool:
         with open(os.open(place, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
             fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
     except OSError as error:
-        return isinstance(error, BlockingIOError)
+        return isinstance(error, BlockingIOError) and not _is_on_network(place)
     return False
+
+
+def _is_on_network(place: str) -> bool:
+    """A network file system refuses a lease whenever its server has not delegated the file. Python has no `statfs`."""
+    result = ctypes.create_string_buffer(_STATFS_BYTES)
+    return _LIBC.statfs(os.fsencode(place), result) == 0 and struct.unpack_from("I", result)[0] in _NETWORK_FILE_SYSTEMS
 
 
 def _is_database(place: str) -> bool:
