@@ -18,6 +18,7 @@ import { createNodeLog } from './log.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
 import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
+import { followTimeZone } from './time-zone.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
 /** How long the API may take to close, and how long the process may then take to exit on its own. */
@@ -45,6 +46,7 @@ export async function runDaemon(
   { socket, stderr, deputyHost, confinementProblem, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
+  followTimeZone()
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
   const startupSignalHandlers = exitOnStopSignal()
   const loginRelayWatcher =

@@ -1,7 +1,7 @@
 /** Reads the user's time zone, as a value for the variable TZ. */
 import { existsSync, realpathSync } from 'node:fs'
 
-const SYSTEM_ZONE = '/etc/localtime'
+export const SYSTEM_ZONE = '/etc/localtime'
 /** The name of a file in the time zone database. macOS keeps that in `zoneinfo.default`. */
 const ZONE_NAME = /\/zoneinfo[^/]*\/(?:posix\/)?(.+)/
 
