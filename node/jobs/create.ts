@@ -73,6 +73,8 @@ import { MemberAdmin } from './members/admin.ts'
 import { followRemovals } from './members/removal.ts'
 import { isBystander, mayReceive, onlyWithAccess } from './members/roles.ts'
 import { Upgrade } from './members/upgrade.ts'
+import { UsageCollector } from './usage/collector.ts'
+import { UsageReporter } from './usage/reporter.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
@@ -318,6 +320,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now
   })
+  const usageReporter = new UsageReporter({ ...parts, guests, ownTokens, isBanned, isOwnOrFriend, name, stateOf })
   const peerServices = new PeerServices(client)
   // Handles streams from other nodes. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
@@ -335,6 +338,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       projects,
       members,
       reporter,
+      usageReporter,
       peerServices,
       people,
       peopleStore,
@@ -349,7 +353,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     emit
   })
   cleanup.defer(() => server.stop())
-  await startUpkeep(parts, cleanup)
+  await startUpkeep(parts, usageReporter.attribute, cleanup)
 
   const { managed } = parts
   const memberAdmin = new MemberAdmin({ network, managed, p2p, machines, now })
@@ -433,6 +437,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     limit,
     machines,
     memberAdmin,
+    networkUsage: new UsageCollector({ ...parts, machines, reporter: usageReporter }),
     upgrade,
     trust,
     stopping: new AbortController(),

@@ -7,6 +7,7 @@ import type { WorkerLease } from '../../protocol/map/yielding.ts'
 import type { QuotedJob } from './prices/quote.ts'
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
+import type { UsageCollector } from './usage/collector.ts'
 import type { MemberAdmin } from './members/admin.ts'
 import type { ManagedNetwork } from './members/managed-network.ts'
 import type { Upgrade } from './members/upgrade.ts'
@@ -292,6 +293,8 @@ export interface SwarmNode {
   /** Who is in the network, if it is managed. */
   readonly managed: Pick<ManagedNetwork, 'id' | 'roll' | 'accessOf' | 'isRemoved' | 'isSelfRemoved' | 'onChange'>
   readonly memberAdmin: Pick<MemberAdmin, keyof MemberAdmin>
+  /** Who has used the GPUs of a managed network. */
+  readonly networkUsage: Pick<UsageCollector, 'report'>
   readonly upgrade: Pick<Upgrade, 'plan' | 'found' | 'follow'>
   readonly volumes: VolumesNode
   /** The rules that limit which providers may see a dataset. */

@@ -170,6 +170,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/running': [...PROVIDER_LOSS_TESTS, ...local('forget'), ...RELEASE_TESTS, ...rootless('levels')],
   'node/jobs/secrets': cli('secrets'),
   'node/jobs/tokens': rootless('tokens', 'image'),
+  'node/jobs/usage': ['node/app/dashboard/usage.system.test.ts'],
   'node/jobs/volumes': local('volumes'),
   'node/jobs/wallet': local('payment'),
 

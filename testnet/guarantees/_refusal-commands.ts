@@ -148,7 +148,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
     network members, network audit, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
-    attest identify, provider deputies, consent, deputy, deputy hosts`
+    attest identify, network usage, provider deputies, consent, deputy, deputy hosts`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

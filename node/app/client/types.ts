@@ -2520,6 +2520,10 @@ export interface Operations {
         job: string
         name: string
         requester: string
+        /** the ID of the managed network in which it ran, or another network's name */
+        network?: string | undefined
+        /** in a managed network, the person whose use it was */
+        member?: string | undefined
         /** such as `succeeded` */
         cause: string
         attempt: number
@@ -4608,6 +4612,59 @@ export interface Operations {
         machine: string
         reason: 'unreachable' | 'outdated'
       }>
+    }
+  }
+  /** Sum GPU time by person and machine; members get only their own */
+  'GET /v1/network/usage': {
+    query?: { fromAt?: number | undefined; toAt?: number | undefined }
+    answer: {
+      fromAt: number
+      toAt: number
+      /** the one person in the report, unless this node is an admin */
+      onlyOf?: string | undefined
+      /** GPUs × milliseconds within the period */
+      gpuMs: number
+      /** the part of `gpuMs` that belongs to jobs that still run */
+      runningGpuMs: number
+      /** the largest first */
+      people: Array<{
+        person: string
+        /** GPUs × milliseconds within the period */
+        gpuMs: number
+        /** the part of `gpuMs` that belongs to jobs that still run */
+        runningGpuMs: number
+      }>
+      /** those whose GPUs were used, the largest first */
+      machines: Array<{
+        peer: string
+        /** what the machine calls itself; empty if unknown */
+        name: string
+        /** the member whose machine it is, or whose join token it used */
+        owner: string
+        /** GPUs × milliseconds within the period */
+        gpuMs: number
+        /** the part of `gpuMs` that belongs to jobs that still run */
+        runningGpuMs: number
+        people: Array<{
+          person: string
+          /** GPUs × milliseconds within the period */
+          gpuMs: number
+          /** the part of `gpuMs` that belongs to jobs that still run */
+          runningGpuMs: number
+        }>
+      }>
+      /** the machines whose use is not counted */
+      missing: Array<{
+        peer: string
+        /** what the machine calls itself; empty if unknown */
+        name: string
+        /** the member whose machine it is, or whose join token it used */
+        owner: string
+        /** `only-yours`: it told an admin only her own use */
+        reason: 'no-answer' | 'refused' | 'only-yours' | 'removed'
+      }>
+      /** machines that once used a join token, and have left with their histories */
+      departedTokenMachines: number
     }
   }
   /** Show what an upgrade to a managed network would change */

@@ -67,6 +67,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'DELETE /v1/services/:service',
   'POST /v1/services/:service/chat',
   'GET /v1/network/members',
+  'GET /v1/network/usage',
   'GET /v1/privacy',
   'GET /v1/people',
   'POST /v1/people/invitations',

@@ -288,6 +288,17 @@ export function createNodeDouble(): NodeDouble {
       restore: async () => NO_MEMBERS_CHANGED,
       changeAdmins: async () => ({ ...NO_MEMBERS_CHANGED, kept: [], discarded: [], returning: [], leaving: [] })
     },
+    networkUsage: {
+      report: async (period) => ({
+        ...period,
+        gpuMs: 0,
+        runningGpuMs: 0,
+        people: [],
+        machines: [],
+        missing: [],
+        departedTokenMachines: 0
+      })
+    },
     upgrade: {
       plan: async () => ({ machines: [], tokens: [], projects: [], offers: [] }),
       found: async () => '0'.repeat(32),

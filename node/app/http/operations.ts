@@ -13,6 +13,7 @@ import { QuoteSchema } from '../schema/models.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import * as members from '../../jobs/members/schema.ts'
+import { NetworkUsageSchema } from '../../jobs/usage/schema.ts'
 import { TrustSchema } from '../../jobs/trust/schema.ts'
 import { AuditNamesSchema, DatasetTrailSchema, JobHoldersSchema } from '../../jobs/audit/schema.ts'
 import {
@@ -341,6 +342,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/network/admins': ['Appoint or drop an admin with the recovery key', members.AdminsChangedSchema],
     'GET /v1/network/limits': ["Show the limits on each person's GPUs and on a job's time", members.LimitsSchema],
     'PATCH /v1/network/limits': ['Change the limits, as an admin', members.LimitsChangedSchema],
+    'GET /v1/network/usage': ['Sum GPU time by person and machine; members get only their own', NetworkUsageSchema],
     'GET /v1/network/upgrade': ['Show what an upgrade to a managed network would change', members.UpgradePlanSchema],
     'POST /v1/network/charter': ['Make this network a managed one, as its admin', z.object({ id: z.string() }), 201],
     'POST /v1/network/upgrade': ["Follow another node's upgrade", z.object({ id: z.string() })]

@@ -10,10 +10,10 @@ import { HostedJobs } from './hosted-jobs.ts'
 function stateAfter(job: string, endedAt: number): PeerState {
   const receipt = { body: { startedAt: endedAt - 1000, endedAt, unitMs: 1200, amountMicro: 5, cause: 'succeeded' } }
   const units = [
-    { model: 'rtx4090', vramMib: 24_000 },
-    { model: 'cpu', vramMib: 0 }
+    { unit: 'GPU-0', model: 'rtx4090', vramMib: 24_000 },
+    { unit: 'cpu:0', model: 'cpu', vramMib: 0 }
   ]
-  const row = { name: 'train', requester: 'anna', grant: { units }, end: { receipt } }
+  const row = { job, attempt: 1, name: 'train', requester: 'anna', grant: { units }, end: { receipt } }
   return { provider: { table: { leases: { [`${job}/1`]: row } } } } as unknown as PeerState
 }
 
@@ -29,8 +29,8 @@ test('what has run here is kept with what it took, and listed by the time of its
   for (let number = 1; number <= 2000; number++) {
     const job = `j-${number}`
     const state = stateAfter(job, number * 1000)
-    hosted.onEvent({ ...about, event: 'lease:used', job, cpuMs: number, sentBytes: 9 }, state)
-    hosted.onEvent({ ...about, event: 'lease:ended', job }, state)
+    hosted.onEvent({ ...about, event: 'lease:used', job, cpuMs: number, sentBytes: 9 }, state, () => ({}))
+    hosted.onEvent({ ...about, event: 'lease:ended', job }, state, () => ({ member: 'anna' }))
   }
   const some = await hosted.list(5000, 8000)
   t.deepEqual(
@@ -42,6 +42,7 @@ test('what has run here is kept with what it took, and listed by the time of its
     attempt: 1,
     name: 'train',
     requester: 'anna',
+    member: 'anna',
     cause: 'succeeded',
     startedAt: 4000,
     endedAt: 5000,
@@ -52,4 +53,10 @@ test('what has run here is kept with what it took, and listed by the time of its
     sentBytes: 9
   })
   t.is((await hosted.list(0, 3_000_000)).length, 2000)
+
+  hosted.recover(stateAfter('j-5', 5000), () => ({ member: 'ben' }))
+  hosted.recover(stateAfter('j-lost', 5500), () => ({ member: 'ben' }))
+  const recovered = await hosted.list(5000, 6000)
+  t.deepEqual(recovered[0], some[0], 'a start changes no record')
+  t.like(recovered[1], { job: 'j-lost', member: 'ben', ranMs: 600 }, 'it adds the one that a crash has lost')
 })

@@ -3,17 +3,22 @@
  * the command, files, environment variables or log, which belong to the requester.
  */
 import type * as z from 'zod'
+import { isGpu } from '../../../protocol/fit/units.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { RequestedJob } from '../../../protocol/provider/redact.ts'
+import type { LeaseRow } from '../../../protocol/provider/state.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey, storedJson } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import type { UsedResources } from '../../lease/work/parts/usage.ts'
 import { Queue } from '../../core/queues.ts'
-import type { HostedJobSchema } from './schema.ts'
+import type { Attribution, HostedJobSchema } from './schema.ts'
 
 /** One lease of somebody else's job, or of this node's own. */
 export type HostedJob = z.infer<typeof HostedJobSchema>
+
+export type Attribute = (requester: PeerId) => Attribution
 
 export interface HostedJobsOptions {
   section: Section
@@ -34,7 +39,7 @@ export class HostedJobs {
   }
 
   /** Handles the node's events. A lease emits `lease:used` before `lease:ended`. */
-  onEvent(event: LogEvent, { provider }: PeerState): void {
+  onEvent(event: LogEvent, { provider }: PeerState, attribute: Attribute): void {
     const { job, attempt = 0, epoch } = event
     if (job === undefined) return
     const lease = `${job}/${attempt}`
@@ -43,25 +48,34 @@ export class HostedJobs {
     const usage = this.#pendingUsage.get(`${lease}/${epoch}`) ?? {}
     this.#pendingUsage.delete(`${lease}/${epoch}`)
     const row = provider.table.leases[lease]
-    const receipt = row?.end?.receipt?.body
-    // Do not record a lease whose program never started.
-    if (row === undefined || receipt === undefined) return
-    const { startedAt, endedAt, unitMs, amountMicro, payment } = receipt
+    if (row !== undefined) this.#record(row, { ...attribute(row.requester), ...usage })
+  }
+
+  /** Records the leases whose end an earlier process journalled, but did not live to record. */
+  recover({ provider }: PeerState, attribute: Attribute): void {
+    for (const row of Object.values(provider.table.leases)) this.#record(row, attribute(row.requester))
+  }
+
+  /** Skips a lease that has not ended, whose program never started, or that is recorded already. */
+  #record(row: LeaseRow, more: Attribution & UsedResources): void {
+    const { section, onFailure } = this.#options
+    const receipt = row.end?.receipt?.body
+    if (receipt === undefined) return
+    const { job, attempt, name, requester, grant } = row
+    const { startedAt, endedAt, unitMs, amountMicro, payment, cause } = receipt
     // Readers sum `amountMicro` as credits, so money goes in a separate field.
     const amount =
       payment === undefined
         ? { amountMicro }
         : { amountMicro: 0, money: { micro: amountMicro, currency: payment.currency } }
-    const ranMs = Math.round(unitMs / row.grant.units.length)
-    const gpus = row.grant.units.filter(({ vramMib }) => vramMib > 0).map(({ model }) => model)
-    const identity = { job, attempt, name: row.name, requester: row.requester, cause: receipt.cause }
-    this.#write({ ...identity, startedAt, endedAt, ranMs, gpus, ...amount, ...usage })
-  }
-
-  #write(hosted: HostedJob): void {
-    const { section, onFailure } = this.#options
-    const key = `${timeKey(hosted.endedAt)}/${hosted.job}/${hosted.attempt}`
-    const write = async (): Promise<void> => await section.put(key, Buffer.from(JSON.stringify(hosted)))
+    const ranMs = Math.round(unitMs / grant.units.length)
+    const gpus = grant.units.filter(isGpu).map(({ model }) => model)
+    const identity = { job, attempt, name, requester, cause }
+    const hosted: HostedJob = { ...identity, startedAt, endedAt, ranMs, gpus, ...amount, ...more }
+    const key = `${timeKey(endedAt)}/${job}/${attempt}`
+    const write = async (): Promise<void> => {
+      if ((await section.get(key)) === undefined) await section.put(key, Buffer.from(JSON.stringify(hosted)))
+    }
     void this.#writeQueue.run(async () => await write().catch(onFailure))
   }
 
@@ -79,12 +93,15 @@ export class HostedJobs {
 
   /** The jobs that ended in this period, oldest first. */
   async list(fromAt: number, toAt: number): Promise<HostedJob[]> {
+    return (await Array.fromAsync(this.slices(fromAt, toAt))).flat()
+  }
+
+  /** Like `list`, without holding a long history in memory. */
+  async *slices(fromAt: number, toAt: number): AsyncGenerator<HostedJob[]> {
     await this.#writeQueue.idle()
-    const range = { gte: timeKey(fromAt), lt: timeKey(toAt) }
-    const found: HostedJob[] = []
+    const range = { gte: timeKey(fromAt), lt: timeKey(toAt), highWaterMarkBytes: 256 * 1024 }
     for await (const slice of entrySlices(this.#options.section, JOBS_PER_SLICE, range))
-      found.push(...slice.map(([, bytes]) => storedJson<HostedJob>(bytes)))
-    return found
+      yield slice.map(([, bytes]) => storedJson<HostedJob>(bytes))
   }
 
   /** Resolves when all pending writes are done. */

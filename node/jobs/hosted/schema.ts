@@ -12,9 +12,17 @@ export const MissedSchema = z.object({
   )
 })
 
+/** Whose use a lease was. Records of earlier releases have neither field. */
+const AttributionSchema = z.object({
+  network: z.string().optional().describe("the ID of the managed network in which it ran, or another network's name"),
+  member: z.string().optional().describe('in a managed network, the person whose use it was')
+})
+export type Attribution = z.infer<typeof AttributionSchema>
+
 /** The stored record of one lease that ran on this provider. */
 export const HostedJobSchema = z.object({
   ...all(z.string(), 'job', 'name', 'requester'),
+  ...AttributionSchema.shape,
   cause: z.string().describe('such as `succeeded`'),
   ...all(Count, 'attempt', 'startedAt', 'endedAt'),
   ranMs: Count.describe('duration of the lease, without the time that it was suspended'),

@@ -15,6 +15,7 @@ function routerWith(changes: object = {}): ReturnType<typeof routePeerRequests> 
     isOwnOrFriend: (peer: string) => peer === 'friend',
     poolRole: { about: { poolOf: 'pool' } },
     reporter: { isAuthorized: (peer: string) => peer === 'friend' },
+    usageReporter: { isAuthorized: (peer: string) => peer === 'member' },
     peerServices: { admit: () => undefined },
     people: { admit: () => undefined },
     invited: { admit: async () => await Promise.reject(new TransferError(TransferErrorCode.refused, 'no')) },
@@ -36,6 +37,7 @@ for (const [key, where, changes, expected] of [
   ['member-name', 'a node of a managed network', {}, ['member', 'friend']],
   ['member-name', 'a node of an open network', { isPrivate: false }, []],
   ['machine-report', 'any node', {}, ['friend']],
+  ['network-usage', 'any node', {}, ['member']],
   ['constructor', 'any node', {}, []]
 ] as const)
   test(`who may call ${key} at ${where}`, async (t) => {

@@ -16,6 +16,8 @@ import { PROJECT_KEY, ProjectRequestSchema } from '../projects/request.ts'
 import type { NodeParts } from '../running/parts.ts'
 import { CHECK_IN_KEY, CHECK_IN_PROMPT_KEY, CheckInSchema, MAX_CHECK_IN_CHARS } from '../tokens/check-in.ts'
 import { MAX_PROVIDER_LIST_CHARS, PROVIDER_LIST_KEY, ProviderListSchema } from '../tokens/provider-list.ts'
+import { USAGE_KEY, type UsageReporter } from '../usage/reporter.ts'
+import { PeriodSchema } from '../usage/schema.ts'
 import { REFUND_KEY, RefundRequestSchema } from '../wallet/refund-request.ts'
 
 type Components = 'tokens' | 'ownerLink' | 'projects' | 'peerServices' | 'people' | 'invited'
@@ -27,6 +29,7 @@ export interface PeerServiceParts
   peopleStore: Pick<People, 'friendly' | 'setProviders'>
   members: MemberNames
   reporter: Reporter
+  usageReporter: UsageReporter
   poolRole: PoolPeer | undefined
 }
 
@@ -117,6 +120,11 @@ function tableOf(parts: PeerServiceParts): Record<string, Row> {
     [REPORT_KEY]: row({
       mayCall: (from) => reporter.isAuthorized(from),
       respond: async (_, from) => await reporter.reportFor(from)
+    }),
+    [USAGE_KEY]: row({
+      schema: PeriodSchema,
+      mayCall: (from) => parts.usageReporter.isAuthorized(from),
+      respond: async (period, from) => await parts.usageReporter.reportFor(from, period)
     })
   }
 }

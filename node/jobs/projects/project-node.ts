@@ -4,7 +4,7 @@
  * jobs within the project's limits. The owner's node notifies those friends when a key is revoked.
  */
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
-import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Refusal } from '../../../protocol/network/members/access.ts'
 import { END_OF_TIME } from '../../../protocol/network/members/records.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -12,6 +12,7 @@ import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import { type ProjectKey, PROJECT_REJECTED_WARNING, writeProjectKey } from '../../core/config/project-key.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { LogEvent } from '../../core/events/events.ts'
+import { heldMsOf } from '../receipts/held-time.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { keyOfSeed } from '../../network/members/keys.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
@@ -197,11 +198,10 @@ export class ProjectNode {
     const row = stateOf().provider.table.leases[`${job}/${attempt}`]
     const receipt = row?.end?.receipt?.body
     if (row === undefined || receipt === undefined || guests.projectOf(row.requester) === undefined) return
-    const { startedAt, endedAt, unitMs, cause } = receipt
+    const { length } = row.grant.units
     // Count elapsed time, not billed time: someone with a stolen key could avoid most charges by not signing, while
-    // still occupying the GPUs. After a restart the elapsed time is unknown, so use the billed time.
-    const usedMs = cause === EndCause.restarted ? unitMs : (endedAt - startedAt) * row.grant.units.length
-    guests.recordUsage(row.requester, usedMs)
+    // still occupying the GPUs.
+    guests.recordUsage(row.requester, length * heldMsOf({ ...receipt, ranMs: Math.round(receipt.unitMs / length) }))
     onChange()
   }
 

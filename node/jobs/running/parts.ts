@@ -13,6 +13,7 @@ import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
+import type { UsageCollector } from '../usage/collector.ts'
 import type { Facilities } from '../hosted/facilities.ts'
 import type { PeerServices } from '../peer-services.ts'
 import type { Mandates } from '../projects/mandate.ts'
@@ -51,6 +52,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   machines: Machines
   /** The members of a managed network. */
   memberAdmin: MemberAdmin
+  networkUsage: UsageCollector
   upgrade: Upgrade
   /** Friends, bans and other contacts. */
   people: PeopleNode

@@ -59,6 +59,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly machines: NodeParts['machines']
   readonly managed: NodeParts['managed']
   readonly memberAdmin: NodeParts['memberAdmin']
+  readonly networkUsage: NodeParts['networkUsage']
   readonly upgrade: NodeParts['upgrade']
   /** Friends and bans. */
   readonly people: PeopleNode
@@ -87,6 +88,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.machines = parts.machines
     this.managed = parts.managed
     this.memberAdmin = parts.memberAdmin
+    this.networkUsage = parts.networkUsage
     this.upgrade = parts.upgrade
     this.people = parts.people
     this.projects = parts.projects

@@ -1,5 +1,6 @@
 /** Starts the background tasks: housekeeping and notifications. */
 import { Notifier } from '../../core/notify/notifier.ts'
+import type { Attribute } from '../hosted/hosted-jobs.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { isResultComplete } from './requester/results/results.ts'
 import { jobView } from './views.ts'
@@ -15,6 +16,7 @@ export async function startUpkeep(
     Pick<Connection, 'p2p'> &
     Pick<RunningProtocol, 'interpreter'> &
     Pick<Exchange, 'uploadCache' | 'bulk'>,
+  attribute: Attribute,
   cleanup: AsyncDisposableStack
 ): Promise<void> {
   const { config, events, files, hosted, interpreter } = parts
@@ -33,7 +35,8 @@ export async function startUpkeep(
     },
     events
   })
-  cleanup.defer(events.subscribe((event) => hosted.onEvent(event, interpreter.state)))
+  hosted.recover(interpreter.state, attribute)
+  cleanup.defer(events.subscribe((event) => hosted.onEvent(event, interpreter.state, attribute)))
   cleanup.defer(async () => await notifier.close())
   cleanup.defer(async () => await housekeeping.stop())
   await housekeeping.start()

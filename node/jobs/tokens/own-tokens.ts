@@ -64,6 +64,11 @@ export class OwnTokens {
     return this.#tokens.flatMap(({ id, mine, machines }) => machines.map((one) => ({ ...one, token: id, mine })))
   }
 
+  /** How many machines have joined and are gone, by themselves or through a revocation. */
+  get departed(): number {
+    return this.#tokens.reduce((sum, { absent = [] }) => sum + absent.length, this.#revoked.length)
+  }
+
   find(id: string): StoredToken | undefined {
     return this.#tokens.find((token) => token.id === id)
   }

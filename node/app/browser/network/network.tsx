@@ -9,6 +9,7 @@ import { count, hours, priceText } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { ALL_PROVIDERS_QUERY, kindsOf, pricesText } from './kinds.ts'
 import { Members } from './members.tsx'
+import { GpuHours } from './usage.tsx'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, Metric, Table, UntrustedText } from '../parts/layout.tsx'
 import { sandboxText } from '../../format/sandbox.ts'
@@ -53,6 +54,7 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
         />
         {providers.length > rowLimit && <Button onClick={() => setRowLimit(rowLimit * 2)}>More providers</Button>}
       </Card>
+      {status.membership?.role === 'member' && <GpuHours />}
       {status.membership?.role === 'member' && <Members />}
     </>
   )

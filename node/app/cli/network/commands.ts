@@ -60,6 +60,10 @@ function addMemberCommands(network: Command): void {
     .option('--gpus <N>', 'how many GPUs one person may hold at a time, or none; `default` ends an exception')
     .option('--max-time <TIME>', 'the longest --max-time of a job, like 2d, or none')
   add('audit', 'show who admitted, removed and limited whom, and when').runs(() => import('./audit.ts'), 'auditMembers')
+  add('usage', 'show GPU hours by person and by machine; members see their own, and admins all')
+    .runs(() => import('./usage.ts'), 'showUsage')
+    .option('--month <MONTH>', 'the month, like 2026-12 (default: this month)')
+    .option('--csv', 'print as CSV')
 
   const loadAdmins = () => import('./admins.ts')
   const admin = subcommandAdder(add('admin', 'appoint or drop admins with the recovery key'))

@@ -5,7 +5,7 @@ import type { ContactedView, HostedView } from '../../../jobs/node.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
-import { UsageError } from '../../command/errors.ts'
+import { monthOf } from '../../command/month.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../../format/units.ts'
@@ -186,18 +186,4 @@ function inGb(size: number | undefined): number | undefined {
 
 function rounded(value: number): number {
   return Number(value.toFixed(6))
-}
-
-/**
- * Parses `--month` into a time range, from the start of the month to the start of the next, in local time.
- * @throws UsageError
- */
-export function monthOf(monthFlag: string | undefined, now: Date): { name: string; fromAt: number; toAt: number } {
-  const [, year = '', monthNumber = ''] = /^(\d{4})-(\d{1,2})$/.exec(monthFlag ?? '') ?? []
-  if (monthFlag !== undefined && (year === '' || Number(monthNumber) < 1 || Number(monthNumber) > 12))
-    throw new UsageError(`--month: '${monthFlag}' is not a month; use a format like 2026-12`)
-  const [fullYear, monthIndex] =
-    monthFlag === undefined ? [now.getFullYear(), now.getMonth()] : [Number(year), Number(monthNumber) - 1]
-  const name = `${fullYear}-${String(monthIndex + 1).padStart(2, '0')}`
-  return { name, fromAt: new Date(fullYear, monthIndex).getTime(), toAt: new Date(fullYear, monthIndex + 1).getTime() }
 }

@@ -8,6 +8,7 @@ import {
   MemberInviteSchema
 } from '../../schema/members.ts'
 import { WhoParam } from '../../schema/people.ts'
+import { HostedQuery } from '../../schema/status.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
@@ -27,6 +28,9 @@ export function memberRoutes({ node }: ApiContext) {
     .get('/limits', async (c) => c.json(await node.memberAdmin.limits()))
     .patch('/limits', accept('json', LimitChangeSchema), async (c) =>
       c.json(await node.memberAdmin.setLimits(c.req.valid('json')))
+    )
+    .get('/usage', accept('query', HostedQuery), async (c) =>
+      c.json(await node.networkUsage.report(c.req.valid('query'), c.req.raw.signal))
     )
     .get('/upgrade', async (c) => c.json(await node.upgrade.plan()))
     .post('/charter', accept('json', FoundingSchema), async (c) =>
