@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import type { Locator, Page } from 'playwright-core'
-import { foundLab } from '../../jobs/members/_lab.ts'
+import { foundLab, type Lab } from '../../jobs/members/_lab.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { gate, ONE, testPool } from '../../jobs/pool/_pool.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
@@ -17,15 +17,17 @@ import { rowsOf, visit } from './_views.ts'
 let network: TestNetwork
 /** The admin and only provider, her friend Ben, and Cleo, who is only a member. */
 let lab: Record<'anna' | 'ben' | 'cleo', SwarmNode>
+let startWith: Lab['startWith']
 
 ava.before(async (t) => {
   if (test !== ava.serial) return
   t.timeout(300_000)
   const program = async (): Promise<number> => await new Promise(() => {})
   network = new TestNetwork(mkdtempSync(join(tmpdir(), 'swarm-lists-')), { program }, {})
-  const { admin: anna, join: admit } = await foundLab(network, 'anna', 'provider')
-  lab = { anna, ben: await admit('ben'), cleo: await admit('cleo') }
-  await lab.ben.people.join(anna.people.invite('ben', Date.now() + WAIT_MS), 'anna')
+  const founded = await foundLab(network, 'anna', 'provider')
+  startWith = founded.startWith
+  lab = { anna: founded.admin, ben: await founded.join('ben'), cleo: await founded.join('cleo') }
+  await lab.ben.people.join(lab.anna.people.invite('ben', Date.now() + WAIT_MS), 'anna')
 })
 ava.after.always(async () => {
   if (test !== ava.serial) return
@@ -212,6 +214,22 @@ test(`${NEEDS_BROWSER} a phone may stop but not ban or run, and is told how to g
 
   await responseJson(client.dashboard.network.$delete())
   await t.notThrowsAsync(phone.getByRole('alert').filter({ hasText: 'swarm dashboard --listen' }).waitFor())
+})
+
+test(`${NEEDS_BROWSER} a member comes into the open lists of members and machines, and leaves`, async (t) => {
+  t.timeout(300_000)
+  const { page, client } = await dashboardOf(t, lab.anna)
+  const machines = await openPage(t, (await responseJson(client.dashboard.$post())).url)
+  await visit(machines, 'machines')
+  const invitation = lab.anna.memberAdmin.invite('dora', Date.now() + 600_000)
+  await visit(page, 'network')
+  await row('Open invitations', 'dora')(page).waitFor()
+  await startWith(invitation, 'dora')
+  await row('Members', 'dora')(page).waitFor()
+  await row('Machines', 'dora')(machines).waitFor()
+  t.is(await rowsOf(page, 'Open invitations').count(), 0)
+  await lab.anna.memberAdmin.remove('dora')
+  await row('Members', 'dora')(page).waitFor({ state: 'detached' })
 })
 
 test(`${NEEDS_BROWSER} a refused job names the peer ID that the owner has to allow`, async (t) => {
