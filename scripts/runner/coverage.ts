@@ -69,7 +69,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 
   'node/app/apply': [...cli('apply/in-place', 'job/apply'), 'testnet/guarantees/project.system.test.ts'],
   'node/app/backup': cli('backup/backup'),
-  'node/app/browser': [...local('dashboard', 'machines'), ...systemFiles('testnet/deputies', 'dashboard'), 'node/app/client', 'node/app/dashboard'],
+  'node/app/browser': [
+    ...local('dashboard', 'machines'),
+    ...systemFiles('testnet/deputies', 'dashboard'),
+    'node/app/client',
+    'node/app/dashboard'
+  ],
   'node/app/cli': [...local('job', 'users'), REFUSAL_TEST],
   'node/app/cli/attach': local('attach', 'ports'),
   'node/app/cli/debug': local('debug'),

@@ -91,7 +91,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       }
     >
       {note !== '' && <p class="notice warn">{note}</p>}
-      {isExhausted && endedCount === targetTrials && (
+      {isExhausted && state !== 'running' && endedCount === targetTrials && (
         <p class="notice note" role="status">
           No trial is left to resume. For more, raise <code>trials</code> in the study file, and run{' '}
           <code>swarm tune</code> with it again.
