@@ -25,6 +25,9 @@ export function isUploadFolder(path: string): boolean {
   return /\/uploads\/[0-9a-f]{32}$/.test(path)
 }
 
+export const ENTRY_TYPES = ['file', 'executable', 'directory'] as const
+export type EntryType = (typeof ENTRY_TYPES)[number]
+
 interface Upload {
   bytes: number
   files: number
@@ -55,16 +58,27 @@ export class Uploads {
   }
 
   /** @throws SwarmError if there is no such upload, it is too large, or the path points outside it */
-  async add(id: string, path: string, content: ReadableStream<Uint8Array> | null): Promise<void> {
+  async add(
+    id: string,
+    path: string,
+    content: ReadableStream<Uint8Array> | null,
+    type: EntryType = 'file'
+  ): Promise<void> {
     const upload = this.#find(id)
     const problem = pathProblem(path)
     if (problem !== undefined)
       throw new SwarmError('UploadError', 'ERR_UPLOAD', `${path} cannot be uploaded: ${problem}`)
     upload.timer.refresh()
     const file = join(this.folder(id), path)
+    if (type === 'directory') {
+      if (upload.files >= MAX_FILES) throw tooLargeError()
+      upload.files += 1
+      await mkdir(file, { recursive: true, mode: 0o700 })
+      return
+    }
     await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     // Never overwrite, so that no path can be redirected through an earlier file.
-    const handle = await open(file, 'wx', 0o600)
+    const handle = await open(file, 'wx', type === 'executable' ? 0o700 : 0o600)
     upload.files += 1
     let bytes = 0
     const counter = new Transform({

@@ -190,6 +190,8 @@ export interface SwarmNode {
 
   /** Packs, journals and offers a job. Once this resolves, the job survives a crash of this node. */
   submit(job: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob>
+  /** What `submission` would return for this job. It is packed, but neither kept nor offered. */
+  preview(job: JobSubmission, signal?: AbortSignal): Promise<EarlierSubmission>
   /** The job with this id, or the latest with this name. Undefined if there is none. */
   findNamed(idOrName: string): Promise<JobId | undefined>
   /** Like `findJob`, but a map's worker has the phase and the result directory of its map. */

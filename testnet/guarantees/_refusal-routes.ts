@@ -246,6 +246,7 @@ export const ROUTES_WITHOUT_ROW: Readonly<Record<string, string>> = {
   'POST /v1/privacy/check': READS,
   'POST /v1/deputy/check': READS,
   'POST /v1/jobs/forecast': READS,
+  'POST /v1/jobs/:job/again/quote': READS,
   'POST /v1/jobs/:job/variables/match': READS,
   'POST /v1/statement/check': READS,
   'POST /v1/run/model/quote': READS,

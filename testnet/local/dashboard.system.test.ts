@@ -84,7 +84,7 @@ test(`${NEEDS} ${NEEDS_BROWSER} a folder that is chosen in the browser runs on a
   await page.goto(address.trim())
   await page.getByRole('link', { name: 'Run' }).click()
   await page.getByLabel('Directory').setInputFiles(folder)
-  await page.getByText('excluding 1 that will not be uploaded').waitFor()
+  await page.getByText('may contain secrets: .env').waitFor()
   await page.getByRole('button', { name: 'Run' }).click()
   t.regex(await page.getByText(/^found \[/).innerText(), /^found \['main\.py'\]/)
   await page.getByText('Program finished').waitFor()

@@ -65,7 +65,7 @@ interface Dashboard {
   client: ApiClient
 }
 
-async function clientOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<ApiClient> {
+export async function clientOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<ApiClient> {
   const socket = join((await node.status()).dataDir, 'swarm.sock')
   const options = { version: swarmVersion(), explain: async () => [], shutdown: async () => {}, onFault: t.log }
   t.teardown((await serveApi(node, { ...options, socket, modelHub })).close)
@@ -83,6 +83,14 @@ export async function dashboardOf(t: ExecutionContext, node: SwarmNode, modelHub
   return { client, page: await openPage(t, (await responseJson(client.dashboard.$post())).url) }
 }
 
+/** Returns the URL of a hub that has the model `lab/tiny`. */
+export async function startHub(t: ExecutionContext): Promise<string> {
+  const files = { 'config.json': Buffer.from(JSON.stringify(CONFIG)), 'model.safetensors': Buffer.alloc(2048) }
+  const hub = await testHub({ 'lab/tiny': { commit: 'a'.repeat(40), files } })
+  t.teardown(() => hub.close())
+  return hub.url
+}
+
 /** Anna only submits jobs, and her friend, the lab, charges her. */
 export async function setUp(
   t: ExecutionContext,
@@ -91,14 +99,12 @@ export async function setUp(
   clock = systemClock
 ) {
   t.timeout(300_000)
-  const files = { 'config.json': Buffer.from(JSON.stringify(CONFIG)), 'model.safetensors': Buffer.alloc(2048) }
-  const hub = await testHub({ 'lab/tiny': { commit: 'a'.repeat(40), files } })
-  t.teardown(() => hub.close())
+  const modelHub = await startHub(t)
   const network = await TestNetwork.create(t, { program }, { clock })
   const lab = await network.start('lab', 'provider', { settings: LAB }, CHARGING)
-  const anna = await network.start('anna', 'requester', {}, { modelHub: hub.url, ...flags })
+  const anna = await network.start('anna', 'requester', {}, { modelHub, ...flags })
   await anna.people.join(lab.people.invite('anna', clock.wallMs() + 60_000), 'lab')
-  return { network, lab, anna, ...(await dashboardOf(t, anna, hub.url)) }
+  return { network, lab, anna, ...(await dashboardOf(t, anna, modelHub)) }
 }
 
 export function textFile(name: string, text: string): { name: string; mimeType: string; buffer: Buffer } {

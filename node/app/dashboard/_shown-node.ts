@@ -148,6 +148,13 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
     bans: [{ name: 'miner', peers: [OTHER], sinceAt: 1 }],
     invitations: [{ name: 'omar', createdAt: 1, expiresAt: Date.now() + 100 * HOUR_MS }]
   }
+  node.state.earlier = {
+    job: '',
+    flags: { note: theirText ?? 'a lower learning rate' },
+    command: [],
+    variables: [],
+    archive: ''
+  }
   node.state.found = foundOf(providers, theirText)
   node.state.peers = node.state.found.providers.map(({ peer }, at) => ({
     peer,

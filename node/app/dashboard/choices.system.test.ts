@@ -17,19 +17,20 @@ test(`${NEEDS_BROWSER} a form submits the GPU and the highest price that it show
   const small = await lend('small', 40, '0.10USD')
   const { page } = await dashboardOf(t, anna)
 
-  const choose = async (title: string, label: string) => {
+  const choose = async (title: string, label: string, price: string) => {
     await page.getByRole('link', { name: 'Run', exact: true }).click()
     await page.getByLabel('File', { exact: true }).setInputFiles(textFile('main.py', 'print(1)'))
     await card(page, title).getByLabel('GPU').selectOption({ label })
+    await card(page, title).getByText(`Price: ${price} per hour`).waitFor()
   }
   const forms = { 'Your program': 'Run', Notebook: 'Open a notebook' }
   const options = [
-    { label: 'A100 80GB: 3.00 USD per hour', peer: large.peer, highestMicro: 3_000_000 },
-    { label: 'A100 40GB: 0.10 USD per hour', peer: small.peer, highestMicro: 100_000 }
+    { label: 'A100 80GB', price: '3.00 USD', peer: large.peer, highestMicro: 3_000_000 },
+    { label: 'A100 40GB', price: '0.10 USD', peer: small.peer, highestMicro: 100_000 }
   ]
   for (const [title, button] of Object.entries(forms)) {
-    for (const { label, peer, highestMicro } of options) {
-      await choose(title, label)
+    for (const { label, price, peer, highestMicro } of options) {
+      await choose(title, label, price)
       await look(t, page, 'run')
       await press(card(page, title), button)
       const view = await ended(anna, await shownJob(page))
@@ -37,14 +38,22 @@ test(`${NEEDS_BROWSER} a form submits the GPU and the highest price that it show
     }
   }
 
-  await choose('Your program', 'A100 40GB: 0.10 USD per hour')
+  await choose('Your program', 'A100 40GB', '0.10 USD')
   const { client } = await dashboardOf(t, small)
-  await page.route(/providers\/search/, async (route) => await route.abort())
+  await page.route(/providers\/quote/, async (route) => await route.abort())
   await client.provider.$patch({ json: { priceMicroPerGpuHour: 3_000_000, currency: 'USD' } })
   await press(card(page, 'Your program'), 'Run')
   const job = await shownJob(page)
   await page.getByText('the price is above the ceiling').first().waitFor()
   t.like(await anna.findJob(job), { members: [], prices: [{ highestMicro: 100_000 }] })
+
+  await page.unroute(/providers\/quote/)
+  await anna.stop(job)
+  const asked = page.waitForEvent('dialog')
+  await page.getByRole('button', { name: 'Run again', exact: true }).click()
+  t.regex((await asked).message(), /^Price: 3.00 USD per hour/)
+  await (await asked).accept()
+  t.like(await ended(anna, await shownJob(page, job)), { members: [{ peer: small.peer }] })
 })
 
 test(`${NEEDS_BROWSER} a dialog acts on the row that it was opened for, while other rows leave`, async (t) => {

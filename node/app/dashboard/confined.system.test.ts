@@ -43,9 +43,7 @@ test(`${NEEDS} the forms work, and Run again names the grant that it needs`, asy
   const again = page.getByRole('button', { name: 'Run again', exact: true })
   /** Presses a button, and resolves with the job that it has started. */
   const submit = async (name: string): Promise<string> => {
-    const answered = page.waitForResponse(
-      (response) => /\/(run|again)$/.test(response.url()) && response.request().postDataJSON().dryRun !== true
-    )
+    const answered = page.waitForResponse(/\/(run|again)$/)
     await page.getByRole('button', { name, exact: true }).click()
     const response = await answered
     t.is(response.status(), 201, await response.text())

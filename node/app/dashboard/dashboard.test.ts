@@ -172,6 +172,7 @@ withOpenssl(
       ['provider', 'PATCH'],
       ['limit', 'PUT'],
       ['statements', 'GET'],
+      ['providers/quote', 'GET'],
       ['statement/mark', 'POST'],
       ['run/model', 'POST'],
       ['uploads/1/finetune', 'POST'],

@@ -91,6 +91,7 @@ test(`${NEEDS_BROWSER} a node with nothing to show says what to do`, async (t) =
 
 test(`${NEEDS_BROWSER} before a run, the form says how long it will take and what it costs`, async (t) => {
   const node = createShownNode()
+  node.quote = async () => [{ lowestMicro: 100_000, highestMicro: 300_000 }]
   node.state.forecast = { run: { ms: 7_200_000, leastMs: 5_400_000, mostMs: 9_000_000 }, startMs: 4000 }
   const { page, faults } = await open(t, node)
   await go(page, 'run')
@@ -99,7 +100,8 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
   await page.getByLabel('GPU').first().selectOption('H100 80GB')
   await answered
-  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs up to about 0.6 credits').waitFor()
+  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s.').waitFor()
+  await page.getByText('In 2 h, it costs up to about 0.6 credits').waitFor()
   t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
     command: ['python', 'train.py'],
     gpu: 'h100',

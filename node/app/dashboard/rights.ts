@@ -30,6 +30,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/jobs/:job/file',
   'POST /v1/jobs/:job/stop',
   'POST /v1/jobs/:job/again',
+  'POST /v1/jobs/:job/again/quote',
   'POST /v1/jobs/:job/extend',
   'POST /v1/jobs/:job/replace',
   'GET /v1/receipts/sum',
@@ -51,6 +52,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/notebooks',
   'POST /v1/jobs/:job/notebook',
   'POST /v1/providers/search',
+  'GET /v1/providers/quote',
   'GET /v1/audit/names',
   'GET /v1/audit/data/:name',
   'POST /v1/audit/data/:name/forget',
@@ -91,8 +93,8 @@ const REMOTE_ACTIONS: readonly string[] = [
   'POST /v1/steps/:steps/stop',
   'DELETE /v1/services/:service'
 ]
-/** GET operations that remote machines may not call, because the response contains other users' signed receipts. */
-const LOCAL_ONLY_READS: readonly string[] = ['GET /v1/statements']
+/** GET operations that remote machines may not call: statements hold others' signed receipts, and a quote sends offers. */
+const LOCAL_ONLY_READS: readonly string[] = ['GET /v1/statements', 'GET /v1/providers/quote']
 
 export const REMOTE_DASHBOARD_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
   (name) => REMOTE_ACTIONS.includes(name) || (name.startsWith('GET ') && !LOCAL_ONLY_READS.includes(name))

@@ -197,6 +197,7 @@ export function createNodeDouble(): NodeDouble {
     job: view,
     findJob: async (job) => view(job),
     listJobs: async (query = {}) => pageOf([...node.state.jobs.values()], query),
+    preview: async () => await node.submission(''),
     matchVariables: async () => [],
     async submission(job) {
       const { earlier } = node.state

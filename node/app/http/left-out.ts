@@ -36,8 +36,7 @@ export async function submitJob(
   signal?: AbortSignal,
   notes: readonly string[] = []
 ): Promise<SubmittedJob & { output: string }> {
-  const source = 'dir' in request.source ? request.source.dir : request.source.archive
-  if (source !== '') checkGranted(source)
+  checkSourceGranted(request)
   const imageNotes = await excludedImageNotes(request)
   const warnings = await imageWarnings([request])
   // `prices` caps what the job pays. An empty list pins the prices that the first provider search finds, which the user
@@ -53,6 +52,11 @@ export async function submitJob(
     ...submitted,
     archive: { ...withWarnings(submitted.archive, warnings), leftOut: [...submitted.archive.leftOut, ...excluded] }
   }
+}
+
+export function checkSourceGranted({ source }: Pick<JobSubmission, 'source'>): void {
+  const path = 'dir' in source ? source.dir : source.archive
+  if (path !== '') checkGranted(path)
 }
 
 /** Submits a job whose submission the node has built itself. It is validated like any other. */

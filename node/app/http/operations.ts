@@ -9,7 +9,7 @@ import * as people from '../schema/people.ts'
 import { VolumesSchema } from '../../jobs/volumes/schema.ts'
 import { RepeatedSchema, RunningSchema, WARNINGS } from '../schema/run.ts'
 import { JobsSchema } from '../schema/job-list.ts'
-import { QuoteSchema } from '../schema/models.ts'
+import { AgainQuoteSchema, JobQuoteSchema, QuoteSchema } from '../schema/models.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
 import * as members from '../../jobs/members/schema.ts'
@@ -147,6 +147,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Search for providers by querying the nodes that store their advertisements',
       ProvidersSchema
     ],
+    'GET /v1/providers/quote': ['Ask providers what a job with these flags would cost this node', JobQuoteSchema],
     'GET /v1/provider': ["Get this node's offered resources and leases", ProviderSchema],
     'GET /v1/provider/usage': ["Get this machine's total utilization, now and over the last day", MachineUsageSchema],
     'PATCH /v1/provider': ['Change what this node offers. `save` persists the change across restarts', ProviderSchema]
@@ -304,6 +305,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'application/octet-stream'
     ],
     'POST /v1/jobs/:job/again': ['Resubmit a `swarm run` job with different `flags`', RepeatedSchema, 201],
+    'POST /v1/jobs/:job/again/quote': ['Get the price and the differences, without resubmitting', AgainQuoteSchema],
     'POST /v1/jobs/:job/variables/match': [
       "Select the `hashes` that stand for values of the job's environment variables",
       jobs.ValueHashesSchema
@@ -391,7 +393,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
   'Uploads, notebooks and datasets': {
     'POST /v1/uploads': ["Start uploading a job's working directory", z.object({ upload: z.string() }), 201],
     'PUT /v1/uploads/:upload/file': [
-      'Add the file `path`. The body is its content, with no size limit',
+      'Add the file or empty directory `path`. The body is its content, with no size limit',
       acknowledgement('added'),
       201
     ],

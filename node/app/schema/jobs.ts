@@ -14,6 +14,7 @@ import { PHASES } from '../../jobs/fields/table.ts'
 import { JOB_STATES } from '../../jobs/history/query.ts'
 import { parseTarget, TARGETS } from '../../core/notify/target.ts'
 import { AbsolutePath, JobParam, Needs } from './common.ts'
+import { ShownPricesSchema } from './models.ts'
 import { BucketUrl } from './data.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../protocol/provider/demands.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
@@ -320,7 +321,8 @@ export const OVERRIDABLE_FLAGS = [
  */
 export const AgainSchema = z.object({
   flags: z.partialRecord(z.enum(OVERRIDABLE_FLAGS), z.union([z.string().max(256), z.boolean(), z.null()])).default({}),
-  dryRun: z.boolean().default(false).describe('only plan the job, and list its `differences`')
+  dryRun: z.boolean().default(false).describe('only plan the job, and list its `differences`'),
+  prices: ShownPricesSchema
 })
 export const ReportsSchema = z.object({
   reports: z.array(

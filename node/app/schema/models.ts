@@ -1,4 +1,4 @@
-/** Requests to serve or fine-tune a model from a hub. No field refers to a local file or a command. */
+/** Quotes, and requests to serve or fine-tune a model from a hub. No field refers to a local file or a command. */
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 import { CurrencySchema } from '../../jobs/limit/schema.ts'
@@ -35,16 +35,36 @@ export const FinetuneSchema = ModelSchema.extend({
     .regex(/^[^/\0]+$/, 'must be the name of a file in the upload'),
   chat: z.literal(true).optional(),
   epochs: Flag,
-  maxCost: Flag
+  maxCost: Flag,
+  maxTime: Flag
 })
 
-export const QuoteSchema = z.object({
-  summary: z.string().describe('what would be started'),
+/** Flags of `swarm run`, with values as on the command line. */
+export const QuoteQuery = z.object({
+  gpus: Flag,
+  acceptClaimed: z.literal('true').optional(),
+  nodes: Flag,
+  maxTime: Flag,
+  only: z.string().max(4096).optional()
+})
+
+export const JobQuoteSchema = z.object({
   prices: PricesSchema.describe('what the providers that fit ask per unit and hour; empty if none answered'),
   unitsPerJob: Count.optional(),
   isPriceCeiling: z.boolean().optional(),
   maxCostMicro: Count.optional(),
+  maxTimeMs: Count.optional().describe('the time limit; absent for a service')
+})
+
+export const QuoteSchema = JobQuoteSchema.extend({
+  summary: z.string().describe('what would be started'),
   warnings: z.array(z.string())
 })
 
+export const AgainQuoteSchema = JobQuoteSchema.extend({
+  differences: z.array(z.string()).describe('what differs from the earlier job, or could not be compared')
+})
+
+export type JobQuote = z.infer<typeof JobQuoteSchema>
+export type AgainQuote = z.infer<typeof AgainQuoteSchema>
 export type Quote = z.infer<typeof QuoteSchema>

@@ -5,6 +5,7 @@ import { StudyFileSchema } from '../../jobs/fields/study-file.ts'
 import { SERVICE_FIELDS } from '../../jobs/fields/table.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PythonVersion } from './jobs.ts'
+import { AgainQuoteSchema } from './models.ts'
 import { MapSubmitSchema } from './maps.ts'
 import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 import { MAX_COST } from '../../jobs/fields/kinds.ts'
@@ -50,5 +51,5 @@ export const WARNINGS = {
 export const RunningSchema = SubmittedSchema.extend({ output: z.string(), ...WARNINGS })
 /** The response for a re-run of an earlier job. */
 export const RepeatedSchema = RunningSchema.extend({
-  differences: z.array(z.string()).describe('what differs from the earlier job, or could not be compared')
+  differences: AgainQuoteSchema.shape.differences
 })

@@ -1,6 +1,6 @@
 /** Schemas of requests about services. */
 import * as z from 'zod'
-import { MAX_REPLICAS } from '../../jobs/fields/table.ts'
+import { MAX_REPLICAS } from '../../jobs/fields/replicas.ts'
 import { TuningEngine } from '../../workloads/serving/setup.ts'
 import { warmHours } from '../../jobs/fields/kinds.ts'
 import { apiSchema, apiShape } from '../../jobs/fields/schema.ts'

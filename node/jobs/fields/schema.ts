@@ -5,7 +5,8 @@
 import * as z from 'zod'
 import type { DescribedField, Form, Kind } from './kinds.ts'
 import { fieldsOf, type InFile, type Part, type PartOf } from './parts.ts'
-import { type Field, JOB_FIELDS, MAX_REPLICAS } from './table.ts'
+import { MAX_REPLICAS } from './replicas.ts'
+import { type Field, JOB_FIELDS } from './table.ts'
 
 /** An integer in a file. `accepted` completes the sentence "… is not accepted; use …". */
 export function wholeNumber(accepted: string, min: number, max?: number): z.ZodType<number, number> {

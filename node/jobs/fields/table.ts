@@ -444,12 +444,6 @@ export const JOB_FIELDS = {
   )
 }
 
-/**
- * The maximum number of replicas. It is more than anybody can lease, yet low enough that a typo with an extra digit
- * stays affordable.
- */
-export const MAX_REPLICAS = 1000
-
 /** A service's fields in addition to those of its job. `replicas` is parsed by dedicated code. */
 export const SERVICE_FIELDS = {
   // Lower ports need root, and jobs do not run as root.

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync } from 'node:fs'
 import { appendFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
@@ -29,8 +30,13 @@ import { swarmVersion } from '../../core/installation.ts'
 
 /** What the doubles of a test do. */
 export interface Stage {
-  /** Plays the program on the lead: `print` writes a line to its log, and the number returned is its exit code. */
-  program: (print: (line: string) => Promise<void>, env: Record<string, string>) => Promise<number>
+  /**
+   * Plays the program on the lead: `print` writes a line to its log, `dir` has its files, and the number returned is its
+   * exit code.
+   */
+  program: (print: (line: string) => Promise<void>, env: Record<string, string>, dir: string) => Promise<number>
+  /** A server on loopback that answers on every port of the program. */
+  serverPort?: number
   /** Size of the file of random bytes that each member leaves in its output. Default: 0 */
   outputBytes?: number
 }
@@ -46,7 +52,7 @@ interface LeaseWork {
   stopped: AbortController
 }
 
-function partsOf({ log, paths, usage }: LeaseWork): LocalLease {
+function partsOf({ log, paths, usage }: LeaseWork, { serverPort }: Stage): LocalLease {
   const none = async (): Promise<never> => {
     throw new Error('a double has nothing to connect to')
   }
@@ -62,7 +68,7 @@ function partsOf({ log, paths, usage }: LeaseWork): LocalLease {
     },
     ray: { dashboard: none },
     attachments: { open: none },
-    ports: { connect: none }
+    ports: { connect: serverPort === undefined ? none : async () => connect(serverPort, '127.0.0.1') }
   }
 }
 
@@ -127,7 +133,7 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
         await appendFile(file, `${line}\n`)
         log.wake()
       }
-      const code = await stage.program(print, env)
+      const code = await stage.program(print, env, join(work.dir, 'work'))
       log.complete()
       emit({ event: 'program:ended', job, attempt, epoch, exitCode: code })
       if (work.stopped.signal.aborted) return
@@ -194,7 +200,7 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
       },
       lease(job, attempt) {
         const work = works.get(`${job}/${attempt}`)
-        return work && partsOf(work)
+        return work && partsOf(work, stage)
       },
       limitPower: async () => {},
       close: async () => {

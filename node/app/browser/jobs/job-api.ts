@@ -24,13 +24,3 @@ export async function submitAndShow(path: string, body: object): Promise<void> {
   ])
   location.hash = `#/jobs/${job}`
 }
-
-/**
- * Resubmits a job and navigates to the new one. Asks for confirmation if the node reports differences from the
- * original. A null value removes a flag.
- */
-export async function runAgain(job: string, flags: Record<string, string | boolean | null> = {}): Promise<void> {
-  const { differences = [] } = await apiRequest<SubmitResponse>('POST', `jobs/${job}/again`, { flags, dryRun: true })
-  if (differences.length > 0 && !confirm([...differences, 'Run it anyway?'].join('\n\n'))) return
-  await submitAndShow(`jobs/${job}/again`, { flags })
-}

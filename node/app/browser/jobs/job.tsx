@@ -1,7 +1,6 @@
 /** The dashboard view of one job. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { outcomeText } from '../../job-text/outcome.ts'
 import { idleText } from '../../format/usage.ts'
 import { memory } from '../../format/gpus.ts'
@@ -9,14 +8,15 @@ import { ago, count, dateTime, duration, listed } from '../../format/units.ts'
 import { nameOf } from '../../job-text/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { apiRequest, useLive } from '../api.tsx'
-import { DialogButton, Button, Field, formFlags } from '../parts/controls.tsx'
+import { Button } from '../parts/controls.tsx'
 import { GiveUpNotices, useGiveUpWarnings } from '../parts/give-up.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, ErrorNotice, UntrustedText, LocalOnly } from '../parts/layout.tsx'
 import { StopJob } from '../parts/owner-actions.tsx'
+import { EditAndRunAgain, JobNote, RunAgain } from './again.tsx'
 import { commandText } from './command.ts'
 import { Files } from './files.tsx'
-import { uploadNotes, type TimelineView, runAgain } from './job-api.ts'
+import { uploadNotes, type TimelineView } from './job-api.ts'
 import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { NoProviderCard } from './nobody.tsx'
@@ -67,7 +67,6 @@ export function Job({ job }: { job: string }): JSX.Element {
 
 function JobHeader({ view }: { view: JobView }): JSX.Element {
   const { job, name, phase, outcome, submittedAt, startedAt, endedAt } = view
-  const canRunAgain = !isDevSession(view.command) && view.typedCommand?.slice(0, 2).join(' ') !== 'swarm finetune'
   return (
     <section class="hero">
       <div>
@@ -83,6 +82,7 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
           {startedAt !== undefined &&
             `, ${endedAt === undefined ? 'running for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
         </p>
+        <JobNote view={view} />
         <CostLine of={view} />
         {view.hazards?.map(({ warning }) => (
           <p key={warning} class="notice warn">
@@ -97,39 +97,11 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
           </LocalOnly>
         )}
         {phase === 'ended' ? (
-          canRunAgain && (
-            <LocalOnly>
-              <Button look="main" onClick={async () => await runAgain(job)}>
-                Run again
-              </Button>
-            </LocalOnly>
-          )
+          <RunAgain view={view}>Run again</RunAgain>
         ) : (
           <StopJob job={job} name={name} />
         )}
-        {canRunAgain && (
-          <LocalOnly>
-            <DialogButton
-              button="Edit and run again"
-              title="Run again with changes"
-              confirm="Run"
-              onConfirm={async (form) =>
-                await runAgain(job, formFlags(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
-              }
-            >
-              <p class="muted">Empty fields keep their previous values.</p>
-              <Field name="gpus" label="GPUs" hint="For example 24GB.. or A100:2" />
-              <Field name="nodes" label="Providers" />
-              <Field name="memory" label="Memory" hint="For example 4GB" />
-              <Field
-                name="maxPrice"
-                label="Maximum price per GPU hour"
-                hint="For example 0.50USD, or 0.5 for credits."
-              />
-              <Field name="note" label="Note" hint="What is different about this run" />
-            </DialogButton>
-          </LocalOnly>
-        )}
+        <EditAndRunAgain view={view} />
       </div>
     </section>
   )

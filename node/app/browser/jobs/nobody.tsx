@@ -5,10 +5,10 @@ import { useContext } from 'preact/hooks'
 import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 import { funnelAdvice, totalAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { Button } from '../parts/controls.tsx'
-import { Card, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
+import { Card } from '../parts/layout.tsx'
 import { ViewerContext } from '../parts/viewer.ts'
-import { QUEUE_TIME, runAgain } from './job-api.ts'
+import { RunAgain } from './again.tsx'
+import { QUEUE_TIME } from './job-api.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { capitalised } from '../../format/text.ts'
 
@@ -23,7 +23,7 @@ const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, str
 
 export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null {
   const { peer } = useContext(ViewerContext)
-  const { funnel, outcome, phase, nodes, job, waiting } = view
+  const { funnel, outcome, phase, nodes, waiting } = view
   if (outcome?.cause !== 'no-provider' && waiting === undefined && phase !== 'waiting') return null
   if (view.waitsFor !== undefined)
     return (
@@ -74,9 +74,11 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
           return (
             <li key={code}>
               <span class="grow">{lines[index]}</span>
-              {text !== undefined && phase === 'ended' && !IS_REMOTE_VIEWER && (
+              {text !== undefined && phase === 'ended' && (
                 <div class="actions">
-                  <Button onClick={async () => await runAgain(job, flags ?? {})}>{text}</Button>
+                  <RunAgain view={view} change={flags ?? {}}>
+                    {text}
+                  </RunAgain>
                 </div>
               )}
             </li>

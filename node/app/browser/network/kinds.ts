@@ -40,17 +40,6 @@ export function kindsOf(providers: readonly ProviderListing[]): HardwareKind[] {
   return kinds.sort((a, b) => b.free - a.free)
 }
 
-/** The summary for a job without GPUs: any machine can run it, at the price of one unit. */
-export function cpuOnlyKind(providers: readonly ProviderListing[]): HardwareKind {
-  return {
-    model: '',
-    gpus: '',
-    name: 'None (CPU only)',
-    isClaimed: false,
-    ...totalsOf(withoutPoolProviders(providers))
-  }
-}
-
 function totalsOf(listings: readonly ProviderListing[]): Pick<HardwareKind, 'free' | 'all' | 'prices'> {
   const counts = listings.map((listing) => unitCounts(listing))
   const adverts = listings.map(({ advert }) => advert)

@@ -9,16 +9,23 @@ export interface DroppedFile {
   file: File
 }
 
-/**
- * The files to upload. `leftOut` counts the excluded files, and `credentials` names those excluded as possible secrets.
- */
+export interface Listing {
+  files: DroppedFile[]
+  /** Browsers list directories only after a drop. Otherwise, only those with files are known. */
+  folders?: string[]
+}
+
 export interface UploadSelection {
   files: DroppedFile[]
-  leftOut: number
+  /** The directories from which nothing else is uploaded. */
+  emptyFolders: string[]
+  /** The ignored files and directories. */
+  ignored: string[]
+  /** The files that are excluded as possible secrets. */
   credentials: string[]
 }
 
-export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSelection> {
+export async function chooseFiles({ files: all, folders = [] }: Listing): Promise<UploadSelection> {
   const ignoreFileTexts = new Map<string, string>()
   for (const { path, file } of all)
     if (IGNORE_FILES.includes(nameOf(path))) ignoreFileTexts.set(path, await readPatterns({ path, file }))
@@ -44,28 +51,53 @@ export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSe
   }
   const files: DroppedFile[] = []
   const credentials: string[] = []
+  const ignored: string[] = []
   for (const { path, file } of all) {
     const local = rulesOf(folderOf(path))
-    if (local === undefined || local.ignores(nameOf(path), false)) continue
+    if (local === undefined) continue
+    if (local.ignores(nameOf(path), false)) {
+      ignored.push(path)
+      continue
+    }
     const read = async (maxBytes: number): Promise<string> =>
-      file.size > maxBytes ? '' : scannedText(await bytesOf(file))
+      file.size > maxBytes ? '' : scannedText(await bytesOf({ path, file }))
     // The picked directory may itself be `.aws`, and only `webkitRelativePath` includes its name.
     const isSecret = await isCredential(file.webkitRelativePath || path, read)
     if (isSecret && !local.namesCredential(nameOf(path))) credentials.push(path)
     else files.push({ path, file })
   }
-  return { files, leftOut: all.length - files.length, credentials: credentialNames(credentials) }
+  for (const folder of folders) rulesOf(folder)
+  const reached = [...rulesByDir.keys()].filter((folder) => folder !== '' && rulesOf(folderOf(folder)) !== undefined)
+  const { kept = [], excluded = [] } = Object.groupBy(reached, (folder) => (rulesOf(folder) ? 'kept' : 'excluded'))
+  const parents = new Set([...kept, ...files.map(({ path }) => path)].map(folderOf))
+  return {
+    files,
+    emptyFolders: kept.filter((folder) => !parents.has(folder)),
+    ignored: [...excluded.map((folder) => `${folder}/`), ...ignored],
+    credentials: credentialNames(credentials)
+  }
 }
 
 /** @throws Error for NUL, since such patterns match nothing, and the ignored files would be uploaded */
 async function readPatterns({ path, file }: DroppedFile): Promise<string> {
-  const text = legacyHookDecode(await bytesOf(file))
+  const text = legacyHookDecode(await bytesOf({ path, file }))
   if (text.includes('\0')) throw new Error(`${path} is not UTF-8 text; save it as UTF-8`)
   return text
 }
 
-async function bytesOf(file: File): Promise<Uint8Array> {
-  return new Uint8Array(await file.arrayBuffer())
+/** @throws Error if the file has changed, after which a browser refuses to read it */
+export async function bytesOf({ path, file }: DroppedFile, maxBytes = Infinity): Promise<Uint8Array> {
+  try {
+    return new Uint8Array(await (file.size > maxBytes ? file.slice(0, maxBytes) : file).arrayBuffer())
+  } catch (cause) {
+    throw new Error(`${path} has changed since you chose it, or cannot be read; choose your files again`, { cause })
+  }
+}
+
+/** Browsers hide permissions, so this accepts what Linux can execute, and the program that the command names. */
+export async function isExecutable(dropped: DroppedFile, program: string): Promise<boolean> {
+  const start = String.fromCodePoint(...(await bytesOf(dropped, 4)))
+  return start.startsWith('#!') || start === '\x7FELF' || dropped.path === program.replace(/^\.\//, '')
 }
 
 function nameOf(path: string): string {

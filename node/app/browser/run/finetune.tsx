@@ -6,6 +6,8 @@ import { apiRequest } from '../api.tsx'
 import { submitAndShow } from '../jobs/job-api.ts'
 import { Field } from '../parts/controls.tsx'
 import { Card } from '../parts/layout.tsx'
+import { bytesOf } from './choose.ts'
+import { TimeLimitField } from './machines.tsx'
 import { ModelForm, type QuotedAction } from './model-form.tsx'
 import { upload } from './upload.ts'
 
@@ -32,6 +34,7 @@ export function Finetune(): JSX.Element {
             <input type="checkbox" name="chat" /> Train prompts and completions as a chat (--chat)
           </label>
           <Field name="epochs" label="Epochs (optional)" type="number" min="1" max="1000" />
+          <TimeLimitField />
           <Field name="maxCost" label="Maximum cost (optional)" hint="For example 5USD. The job stops before it." />
         </ModelForm>
       </details>
@@ -46,12 +49,15 @@ let pendingUploadId: string | undefined
 
 async function requestQuote(flags: object, form: FormData): Promise<QuotedAction> {
   const file = form.get('examples') as File
+  const examples = { path: file.name, file }
   if (pendingUploadId !== undefined) await apiRequest('DELETE', `uploads/${pendingUploadId}`)
-  const id = await upload([{ path: file.name, file }], () => {})
+  const id = await upload([examples])
   pendingUploadId = id
   const request = { ...flags, file: file.name, ...(form.has('chat') && { chat: true }) }
   const quote = await apiRequest<Quote>('POST', `uploads/${id}/finetune/quote`, request)
   const start = async (): Promise<void> => {
+    // Fails if the file has changed since the quote uploaded it.
+    await bytesOf(examples, 1)
     await submitAndShow(`uploads/${id}/finetune`, { ...request, prices: quote.prices })
     pendingUploadId = undefined
   }

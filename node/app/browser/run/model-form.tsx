@@ -1,18 +1,13 @@
 /** A two-step form for serving or fine-tuning a model: it first shows a price quote, then the start button. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useId, useRef, useState } from 'preact/hooks'
-import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
-import { formatAmount } from '../../../core/text/money.ts'
+import { useRef, useState } from 'preact/hooks'
 import { capitalised } from '../../format/text.ts'
-import { currentPriceLines } from '../../job-text/prices.ts'
 import type { Quote } from '../../schema/models.ts'
-import { useLive } from '../api.tsx'
 import { Field, formFlags, formText, useAsyncAction } from '../parts/controls.tsx'
 import { ErrorNotice } from '../parts/layout.tsx'
-import { GpuSelect, selectedHardware, useKinds } from './machines.tsx'
+import { gpuFlags, GpuSelect, timeLimitFlag, useKinds } from './machines.tsx'
 import { PrivacyFields, privacyOptionsOf } from './privacy.tsx'
-
-const LIMIT_POLL_MS = 30_000
+import { QuoteText } from './quote.tsx'
 
 /** A quote, and a function that starts exactly the quoted request. */
 export interface QuotedAction {
@@ -32,7 +27,6 @@ interface ModelFormProps {
 }
 
 export function ModelForm({ action, flags, billing, onQuote, children }: ModelFormProps): JSX.Element {
-  const id = useId()
   const kinds = useKinds()
   const { busy, failure, run } = useAsyncAction()
   const [quoted, setQuoted] = useState<QuotedAction>()
@@ -47,7 +41,8 @@ export function ModelForm({ action, flags, billing, onQuote, children }: ModelFo
     const form = new FormData(element)
     const request = {
       model: toModelReference(formText(form, 'model')),
-      ...selectedHardware(form, kinds).flags,
+      ...gpuFlags(form, kinds),
+      ...timeLimitFlag(form),
       ...formFlags(form, flags),
       ...privacyOptionsOf(form)
     }
@@ -67,11 +62,19 @@ export function ModelForm({ action, flags, billing, onQuote, children }: ModelFo
     <>
       <form class="run" onSubmit={onSubmit} onInput={onEdit}>
         <Field name="model" label="Model" hint="Its name on Hugging Face, such as Qwen/Qwen3-0.6B" required />
-        <GpuSelect id={id} kinds={kinds} canFit />
+        <GpuSelect kinds={kinds} canFit />
         {children}
         <PrivacyFields />
         <div class="quote" aria-live="polite">
-          {quoted !== undefined && <QuoteText quote={quoted.quote} billing={billing} />}
+          {quoted !== undefined && (
+            <>
+              <p>{quoted.quote.summary}</p>
+              <QuoteText quote={quoted.quote} billing={billing} />
+              {quoted.quote.warnings.map((warning) => (
+                <p class="notice warn">{capitalised(warning)}.</p>
+              ))}
+            </>
+          )}
         </div>
         {/* Two buttons, so that a second click or Enter does not start the work before its price was read. */}
         <div class="actions">
@@ -93,40 +96,4 @@ export function ModelForm({ action, flags, billing, onQuote, children }: ModelFo
 /** Accepts a model's name or its Hugging Face URL, and returns an `hf:` reference. */
 function toModelReference(text: string): string {
   return text.startsWith('hf:') ? text : `hf:${text.replace(/^https:\/\/huggingface\.co\//, '')}`
-}
-
-function QuoteText({ quote, billing }: { quote: Quote; billing: string }): JSX.Element {
-  const { data: spending } = useLive<LimitView>('limit', LIMIT_POLL_MS)
-  const { summary, prices, warnings, isPriceCeiling } = quote
-  const charged = prices.filter(({ highestMicro }) => highestMicro > 0)
-  const [price = ''] = currentPriceLines({ ...quote, isPriceCeiling: false })
-  const currencies = charged.flatMap(({ currency }) => currency ?? [])
-  const limit = spending?.limit
-  const lacksLimit = spending !== undefined && currencies.length > 0 && !currencies.includes(limit?.currency ?? '')
-  return (
-    <>
-      <p>{summary}</p>
-      {prices.length === 0 ? (
-        <p class="notice warn">
-          No provider that fits has stated a price. If you start now, it waits for one, and pays what that one asks
-          within your limits.
-        </p>
-      ) : (
-        <p>
-          <strong>{charged.length === 0 ? 'Price: free' : capitalised(price)}.</strong> {charged.length > 0 && billing}{' '}
-          {isPriceCeiling === true && 'This is also the price ceiling.'}
-        </p>
-      )}
-      {lacksLimit && (
-        <p class="notice warn">
-          Providers that charge {currencies.join(' or ')} are used only after you <a href="#/">set a monthly limit</a>{' '}
-          in that currency.
-        </p>
-      )}
-      {limit !== undefined && <p class="muted">Your monthly limit is {formatAmount(limit.micro, limit.currency)}.</p>}
-      {warnings.map((warning) => (
-        <p class="notice warn">{capitalised(warning)}.</p>
-      ))}
-    </>
-  )
 }

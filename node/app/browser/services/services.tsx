@@ -3,8 +3,8 @@ import type { JSX } from 'preact'
 import type { ServiceList } from '../../../workloads/serving/services.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { count, duration } from '../../format/units.ts'
-import { apiRequest, useLive } from '../api.tsx'
-import { DialogButton, ConfirmButton, Field, formText } from '../parts/controls.tsx'
+import { useLive } from '../api.tsx'
+import { ConfirmButton } from '../parts/controls.tsx'
 import {
   Card,
   Empty,
@@ -17,6 +17,7 @@ import {
   Table,
   UntrustedText
 } from '../parts/layout.tsx'
+import { Scale } from './scale.tsx'
 import { Serve } from './serve.tsx'
 import { ChatBox } from './talk.tsx'
 import { CostLine } from '../parts/cost.tsx'
@@ -75,12 +76,10 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
   const { name } = listed
   // The list endpoint omits metrics, so fetch the service itself.
   const { data: service = listed } = useLive<ServiceView>(`services/${name}`, POLL_INTERVAL_MS)
-  const { state, note, replicas, wanted: targetReplicas, figures: metrics = [], models, reason = '' } = service
+  const { state, note, range, replicas, wanted: targetReplicas, figures: metrics = [], models, reason = '' } = service
   const sum = (field: 'requests' | 'running' | 'waiting' | 'completionTokens'): number =>
     metrics.reduce((total, row) => total + row[field], 0)
   const firstTokenTimes = metrics.flatMap(({ firstTokenMs, durationMs }) => firstTokenMs ?? durationMs ?? [])
-  const scale = async (form: FormData): Promise<unknown> =>
-    await apiRequest('PATCH', `services/${name}`, { replicas: Number(formText(form, 'replicas')) })
   return (
     <Card
       title={name}
@@ -88,15 +87,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
       action={
         <>
           <LocalOnly>
-            <DialogButton button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
-              <Field
-                name="replicas"
-                label="Number of replicas"
-                hint="At 0 the service is scaled to zero and keeps its address."
-                value={String(targetReplicas)}
-                required
-              />
-            </DialogButton>
+            <Scale service={service} />
           </LocalOnly>
           <ConfirmButton button="Stop" of={name} title="Stop this service?" request={['DELETE', `services/${name}`]}>
             Its replicas stop, and it no longer answers requests.
@@ -111,7 +102,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         <Metric
           name="Requests"
           value={String(sum('requests'))}
-          more={`${sum('running')} running, ${sum('waiting')} queued`}
+          more={`in all, ${sum('running')} running, ${sum('waiting')} queued`}
         />
         <Metric name="Tokens" value={sum('completionTokens').toLocaleString('en')} more="answered" />
         <Metric
@@ -122,7 +113,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         <Metric
           name="Replicas"
           value={String(replicas.filter((each) => each.state === 'ready').length)}
-          more={`of ${targetReplicas + (service.overBudget ?? 0)}`}
+          more={`of ${targetReplicas + (service.overBudget ?? 0)}${range === undefined ? '' : `, autoscaling ${range.min}..${range.max}`}`}
         />
       </div>
       <Table
@@ -140,7 +131,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         ]}
       />
       {!IS_REMOTE_VIEWER && models.length > 0 && state !== 'resting' && state !== 'failed' && (
-        <ChatBox service={name} models={models} />
+        <ChatBox service={name} model={models[0] ?? ''} />
       )}
     </Card>
   )

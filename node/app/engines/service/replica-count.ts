@@ -1,5 +1,5 @@
 /** Parses and formats replica counts: `2`, or `1..8` for autoscaling. */
-import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
+import { MAX_REPLICAS } from '../../../jobs/fields/replicas.ts'
 import type { ReplicaRange } from '../../../workloads/base/replicas/plan.ts'
 import type { ServicePlan } from '../../../workloads/serving/setup.ts'
 import { UsageError } from '../../command/errors.ts'

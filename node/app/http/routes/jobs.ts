@@ -36,8 +36,9 @@ import { JobListQuery } from '../../schema/job-list.ts'
 import { GroupedList } from '../../../workloads/list/grouped-list.ts'
 import type { GroupedPage } from '../../../workloads/list/page.ts'
 import { receiptJson } from '../../schema/receipts.ts'
-import { submitJob, submitDescribed } from '../left-out.ts'
-import { accept } from '../validate.ts'
+import { checkSourceGranted, submitJob, submitDescribed } from '../left-out.ts'
+import { quoteOf } from '../quote.ts'
+import { accept, check } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
 import { WaitLimit } from './wait-limit.ts'
 
@@ -124,11 +125,19 @@ export function jobRoutes(context: ApiContext) {
       return c.json(await node.findJob(c.req.valid('param').job))
     })
     .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
-      const { flags, dryRun } = c.req.valid('json')
+      const { flags, dryRun, prices } = c.req.valid('json')
       const { repeatedJob } = await import('../../submit/again.ts')
       const repeated = await repeatedJob(node, c.req.valid('param').job, { ...flags, dryRun }, requestEnv())
-      const submitted = await submitDescribed(node, repeated)
+      const submitted = await submitDescribed(node, repeated, undefined, prices)
       return c.json({ ...submitted, differences: repeated.differences(await node.submission(submitted.job)) }, 201)
+    })
+    .post('/:job/again/quote', job, accept('json', AgainSchema.pick({ flags: true })), async (c) => {
+      const { repeatedJob } = await import('../../submit/again.ts')
+      const repeated = await repeatedJob(node, c.req.valid('param').job, c.req.valid('json').flags, requestEnv())
+      const submission = check(SubmitSchema, repeated.body)
+      checkSourceGranted(submission)
+      const differences = repeated.differences(await node.preview(submission, c.req.raw.signal))
+      return c.json({ ...(await quoteOf(node, submission)), differences })
     })
     .post('/:job/variables/match', job, accept('json', ValueHashesSchema), async (c) => {
       // This route confirms guessed secrets, so the dashboard must never be allowed to call it.

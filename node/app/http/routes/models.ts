@@ -7,22 +7,20 @@ import { cacheFolder } from '../../../core/disk/user-folders.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import { pricesOf } from '../../../workloads/base/program-job.ts'
 import { WorkloadError } from '../../../workloads/base/errors.ts'
 import type { Probe } from '../../engines/training/placement.ts'
 import { SubmitSchema } from '../../schema/jobs.ts'
-import { FinetuneSchema, type Quote, ServeModelSchema } from '../../schema/models.ts'
+import { FinetuneSchema, ServeModelSchema } from '../../schema/models.ts'
 import { ServiceSubmitSchema } from '../../schema/services.ts'
 import type { ApiContext } from '../context.ts'
 import { exposureOf } from '../exposure.ts'
 import { beginWorkload, submitJob } from '../left-out.ts'
+import { quoteOf } from '../quote.ts'
 import { accept, check } from '../validate.ts'
 import { UploadParam } from './uploads.ts'
 
 /** The timeout of a dry run, which normally ends once the bids have arrived. */
 const PROBE_TIMEOUT_MS = 120_000
-
-type QuotedJob = z.output<typeof ServiceSubmitSchema>['job'] | z.output<typeof SubmitSchema>
 
 export function modelRoutes(context: ApiContext) {
   const { node, services, uploads } = context
@@ -33,7 +31,9 @@ export function modelRoutes(context: ApiContext) {
     .post('/run/model/quote', serveBody, async (c) => {
       const { service, warnings } = await buildServiceSubmission(context, c.req.valid('json'))
       const limits = { budgetMicro: service.budgetMicroPerHour }
-      return c.json({ ...(await quoteOf(node, service.job, limits)), summary: service.name, warnings })
+      // A replica that reaches its time limit is replaced.
+      const { maxTimeMs: _, ...quote } = await quoteOf(node, service.job, limits)
+      return c.json({ ...quote, summary: service.name, warnings })
     })
     .post('/run/model', serveBody, async (c) => {
       const { service, notes, warnings } = await buildServiceSubmission(context, c.req.valid('json'))
@@ -108,18 +108,6 @@ async function buildTrainingJob(
     probe
   )
   return { ...rest, job: check(SubmitSchema, withResultsAtHome(body)) }
-}
-
-/** Requests quotes only from providers that the job's privacy rules allow. */
-async function quoteOf(
-  node: SwarmNode,
-  job: QuotedJob,
-  limits?: Parameters<typeof pricesOf>[1]
-): Promise<Omit<Quote, 'summary' | 'warnings'>> {
-  const { audience } = await node.datasetRules.check(job)
-  const prices = await node.quote(job, audience)
-  const { unitsPerJob, isPriceCeiling, maxCostMicro } = pricesOf({ ...job, prices }, limits)
-  return { prices, ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
 }
 
 /** Warns if strangers' providers could receive the training examples. */

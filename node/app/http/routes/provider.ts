@@ -1,6 +1,7 @@
 /** Routes about this node as a provider, and about the providers in the network. */
 import { Hono } from 'hono'
 import { checkConfigPatch, configFileOf, patchConfigFile } from '../../../core/config/index.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { entriesOfPerson, isPersonName } from '../../../core/offering/allowed.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { parseSetting } from '../../../core/config/setting.ts'
@@ -8,7 +9,10 @@ import { shownValue } from '../../../core/config/options.ts'
 import type { ApiContext } from '../context.ts'
 import { ProviderQuerySchema } from '../../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../../schema/status.ts'
-import { accept } from '../validate.ts'
+import { Needs } from '../../schema/common.ts'
+import { QuoteQuery } from '../../schema/models.ts'
+import { quoteOf } from '../quote.ts'
+import { accept, check } from '../validate.ts'
 
 export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
   return new Hono()
@@ -16,6 +20,12 @@ export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
       const { needs, limit, measure } = c.req.valid('json')
       const fullNeeds = { ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 }
       return c.json(await node.providers(fullNeeds, { limit, signal: c.req.raw.signal, known: true, measure }))
+    })
+    .get('/providers/quote', accept('query', QuoteQuery), async (c) => {
+      const { only, acceptClaimed, ...flags } = c.req.valid('query')
+      const { readNeeds } = await import('../../submit/job/needs.ts')
+      const needs = check(Needs, readNeeds(omitUndefined({ ...flags, acceptClaimed: acceptClaimed && true })))
+      return c.json(await quoteOf(node, { needs, only, command: [] }))
     })
     .get('/provider/history', accept('query', HostedQuery), async (c) => {
       const { fromAt, toAt } = c.req.valid('query')

@@ -27,7 +27,11 @@ export function serviceRoutes({ node, services }: ApiContext) {
         signal: c.req.raw.signal
       })
       if (!response.ok) throw new ApiError(502, 'ERR_SERVICE_ANSWER', await reasonOf(response))
-      return new Response(response.body, { headers: { 'content-type': 'text/event-stream' } })
+      // Some servers ignore `stream`. No other type is passed on, because a provider could send a page.
+      const isJson = response.headers.get('content-type')?.startsWith('application/json') === true
+      return new Response(response.body, {
+        headers: { 'content-type': isJson ? 'application/json' : 'text/event-stream' }
+      })
     })
     .get('/:service/wait', service, accept('query', SinceQuery), async (c) => {
       const signal = AbortSignal.any([c.req.raw.signal, AbortSignal.timeout(MAX_WAIT_MS)])

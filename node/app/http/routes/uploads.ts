@@ -3,7 +3,7 @@ import { Hono } from 'hono'
 import { withCallerPython } from '../../../core/caller-env.ts'
 import * as z from 'zod'
 import { omitUndefined } from '../../../core/given.ts'
-import type { Uploads } from '../../../files/uploads.ts'
+import { ENTRY_TYPES, type Uploads } from '../../../files/uploads.ts'
 import type { ApiContext } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
 import { AgainSchema } from '../../schema/jobs.ts'
@@ -11,7 +11,7 @@ import { ShownPricesSchema } from '../../schema/models.ts'
 import { accept, acceptBytes } from '../validate.ts'
 
 export const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
-const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
+const UploadFileQuery = z.object({ path: z.string().min(1).max(4096), type: z.enum(ENTRY_TYPES).optional() })
 /**
  * These fields choose the providers that may see a job, and whether they delete it afterwards. They are not among
  * `AgainSchema`'s flags, because the dashboard must not be able to send a resubmitted job's files and variables to
@@ -22,6 +22,7 @@ const PRIVACY_FIELDS = { only: z.string().max(4096).optional(), forget: z.boolea
 const NotebookSchema = z.object({
   gpus: z.string().max(256).default(''),
   acceptClaimed: z.literal(true).optional(),
+  maxTime: z.string().max(256).optional(),
   prices: ShownPricesSchema,
   ...PRIVACY_FIELDS
 })
@@ -42,7 +43,8 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
     .post('/uploads', async (c) => c.json({ upload: await uploads.begin() }, 201))
     .put('/uploads/:upload/file', upload, accept('query', UploadFileQuery), acceptBytes, async (c) => {
       const content = c.req.raw.body as Parameters<Uploads['add']>[2]
-      await uploads.add(c.req.valid('param').upload, c.req.valid('query').path, content)
+      const { path, type } = c.req.valid('query')
+      await uploads.add(c.req.valid('param').upload, path, content, type)
       return c.json({ added: true }, 201)
     })
     .post('/uploads/:upload/run', upload, accept('json', UploadRunSchema), async (c) => {

@@ -8,7 +8,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import type { EarlierSubmission, JobSubmission } from '../../job.ts'
+import type { EarlierSubmission, JobSubmission, JobView } from '../../job.ts'
 import type { Candidate } from './demands.ts'
 import type { FoundJob } from './event-history.ts'
 
@@ -56,7 +56,13 @@ export function inputsOf(
  * Returns how a job was submitted. Omits the digests of its environment variables, which never leave the node.
  * @throws NodeError jobUnknown
  */
-export function earlierSubmission({ view, record }: FoundJob): EarlierSubmission {
+export function earlierSubmission({
+  view,
+  record
+}: {
+  view: Pick<JobView, 'job' | 'command'>
+  record?: JobRecord | undefined
+}): EarlierSubmission {
   const { job } = view
   if (record?.recipe === undefined)
     throw new NodeError(

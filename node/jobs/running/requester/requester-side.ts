@@ -143,6 +143,10 @@ export class RequesterSide {
     return await this.#submitter.submit(submission, signal)
   }
 
+  async preview(submission: Job.JobSubmission, signal?: AbortSignal): Promise<Job.EarlierSubmission> {
+    return await this.#submitter.preview(submission, signal)
+  }
+
   /** Resumes the jobs that wait for other jobs. Call this once the node is running. */
   resumeDeferred(): void {
     this.#submitter.resumeDeferred()

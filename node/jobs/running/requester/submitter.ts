@@ -9,7 +9,7 @@ import { omitUndefined } from '../../../core/given.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { resolveStrict } from '../../fields/strict.ts'
-import type { JobSubmission, SubmittedJob } from '../../job.ts'
+import type { EarlierSubmission, JobSubmission, SubmittedJob } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
 import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
@@ -17,6 +17,7 @@ import { withBuckets } from './buckets.ts'
 import { settingToKeep, withTypedRule } from '../../people/audience-rules.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import type { EarlierJobs } from './earlier-jobs.ts'
+import { earlierSubmission } from './job-inputs.ts'
 import { withInPlace } from '../../fields/in-place.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
@@ -41,17 +42,10 @@ export class Submitter {
   }
 
   /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
-  async submit(typed: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
-    const { earlier, node, rulesOf } = this.#options
-    const { interpreter, files, convertedSets, datasetCopies, clock, self, stopping } = this.#parts
-    stopping.signal.throwIfAborted()
-    const requested = withTypedRule(typed, this.#parts.people)
-    // Reject an invalid provider restriction (`--only`) before any slow work.
-    rulesOf(requested)
-    const strict = resolveStrict(requested, this.#parts.config)
-    const { submission, waitsFor, warnings } = await earlier.resolve(
-      await withBuckets(withInPlace({ ...requested, strict }, this.#parts.config.inPlace), this.#parts)
-    )
+  async submit(requested: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
+    const { node } = this.#options
+    const { interpreter, files, convertedSets, datasetCopies, clock, self } = this.#parts
+    const { submission, waitsFor, warnings } = await this.#resolve(requested)
     const isWaiting = waitsFor.length > 0 && submission.dryRun !== true
     const startMono = clock.monoMs()
     const id = newJob(self)
@@ -83,6 +77,20 @@ export class Submitter {
     return { ...submitted, archive: { ...packed.archive, uploadWarnings } }
   }
 
+  async preview(requested: JobSubmission, signal?: AbortSignal): Promise<EarlierSubmission> {
+    const { files, blobs, convertedSets, self } = this.#parts
+    const { submission } = await this.#resolve({ ...requested, dryRun: true })
+    const id = newJob(self)
+    const { job } = id
+    try {
+      const { spec } = await this.#pack(await convertedSets.adopt(job, submission), id, signal)
+      return earlierSubmission({ view: { job, command: spec.command }, record: files.get(job) })
+    } finally {
+      await files.remove(job)
+      await blobs.disown(archiveOwner(job))
+    }
+  }
+
   /** Continues to wait for the jobs that were deferred when the node last stopped, and for results to pin. */
   resumeDeferred(): void {
     for (const job of Object.values(this.#parts.interpreter.state.requester.jobs))
@@ -94,6 +102,17 @@ export class Submitter {
       },
       () => {}
     )
+  }
+
+  async #resolve(typed: JobSubmission): ReturnType<EarlierJobs['resolve']> {
+    const { earlier, rulesOf } = this.#options
+    const { config, people, stopping } = this.#parts
+    stopping.signal.throwIfAborted()
+    const requested = withTypedRule(typed, people)
+    // Reject an invalid provider restriction (`--only`) before any slow work.
+    rulesOf(requested)
+    const strict = resolveStrict(requested, config)
+    return await earlier.resolve(await withBuckets(withInPlace({ ...requested, strict }, config.inPlace), this.#parts))
   }
 
   async #command(command: Command): Promise<void> {
