@@ -2759,6 +2759,29 @@ export interface Operations {
       failed: Array<string>
     }
   }
+  /** Ask providers what a job with these flags would cost this node */
+  'GET /v1/providers/quote': {
+    query?: {
+      gpus?: string | undefined
+      acceptClaimed?: 'true' | undefined
+      nodes?: string | undefined
+      maxTime?: string | undefined
+      only?: string | undefined
+    }
+    answer: {
+      /** what the providers that fit ask per unit and hour; empty if none answered */
+      prices: Array<{
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+      unitsPerJob?: number | undefined
+      isPriceCeiling?: boolean | undefined
+      maxCostMicro?: number | undefined
+      /** the time limit; absent for a service */
+      maxTimeMs?: number | undefined
+    }
+  }
   /** Get this node's offered resources and leases */
   'GET /v1/provider': { answer: ProviderState }
   /** Change what this node offers. `save` persists the change across restarts */
@@ -3874,8 +3897,6 @@ export interface Operations {
       budget?: string | undefined
     }
     answer: {
-      /** what would be started */
-      summary: string
       /** what the providers that fit ask per unit and hour; empty if none answered */
       prices: Array<{
         currency?: string | undefined
@@ -3885,6 +3906,10 @@ export interface Operations {
       unitsPerJob?: number | undefined
       isPriceCeiling?: boolean | undefined
       maxCostMicro?: number | undefined
+      /** the time limit; absent for a service */
+      maxTimeMs?: number | undefined
+      /** what would be started */
+      summary: string
       warnings: Array<string>
     }
   }
@@ -4181,11 +4206,64 @@ export interface Operations {
         | undefined
       /** only plan the job, and list its `differences` */
       dryRun?: boolean | undefined
+      /** those of an earlier quote or search, which then are the price ceiling */
+      prices?:
+        | Array<{
+            currency?: string | undefined
+            lowestMicro: number
+            highestMicro: number
+          }>
+        | undefined
     }
     answer: SubmittedJob & {
       output: string
       /** where the command behaves differently than on this machine */
       warnings?: Array<string> | undefined
+      /** what differs from the earlier job, or could not be compared */
+      differences: Array<string>
+    }
+  }
+  /** Get the price and the differences, without resubmitting */
+  'POST /v1/jobs/:job/again/quote': {
+    params: { job: string }
+    body: {
+      flags?:
+        | Partial<
+            Record<
+              | 'nodes'
+              | 'maxNodes'
+              | 'minNodes'
+              | 'gpus'
+              | 'cpus'
+              | 'memory'
+              | 'region'
+              | 'maxPrice'
+              | 'acceptClaimed'
+              | 'maxTime'
+              | 'maxCost'
+              | 'duration'
+              | 'wait'
+              | 'prefer'
+              | 'name'
+              | 'note'
+              | 'totalGpus',
+              string | boolean | null
+            >
+          >
+        | undefined
+    }
+    answer: {
+      /** what the providers that fit ask per unit and hour; empty if none answered */
+      prices: Array<{
+        currency?: string | undefined
+        lowestMicro: number
+        highestMicro: number
+      }>
+      unitsPerJob?: number | undefined
+      isPriceCeiling?: boolean | undefined
+      maxCostMicro?: number | undefined
+      /** the time limit; absent for a service */
+      maxTimeMs?: number | undefined
       /** what differs from the earlier job, or could not be compared */
       differences: Array<string>
     }
@@ -5837,10 +5915,10 @@ export interface Operations {
       upload: string
     }
   }
-  /** Add the file `path`. The body is its content, with no size limit */
+  /** Add the file or empty directory `path`. The body is its content, with no size limit */
   'PUT /v1/uploads/:upload/file': {
     params: { upload: string }
-    query: { path: string }
+    query: { path: string; type?: 'file' | 'executable' | 'directory' | undefined }
     body: Uint8Array
     answer: {
       added: boolean
@@ -5916,6 +5994,7 @@ export interface Operations {
       chat?: true | undefined
       epochs?: string | undefined
       maxCost?: string | undefined
+      maxTime?: string | undefined
     }
     answer: SubmittedJob & {
       output: string
@@ -5945,10 +6024,9 @@ export interface Operations {
       chat?: true | undefined
       epochs?: string | undefined
       maxCost?: string | undefined
+      maxTime?: string | undefined
     }
     answer: {
-      /** what would be started */
-      summary: string
       /** what the providers that fit ask per unit and hour; empty if none answered */
       prices: Array<{
         currency?: string | undefined
@@ -5958,6 +6036,10 @@ export interface Operations {
       unitsPerJob?: number | undefined
       isPriceCeiling?: boolean | undefined
       maxCostMicro?: number | undefined
+      /** the time limit; absent for a service */
+      maxTimeMs?: number | undefined
+      /** what would be started */
+      summary: string
       warnings: Array<string>
     }
   }
@@ -5973,6 +6055,7 @@ export interface Operations {
     body: {
       gpus?: string | undefined
       acceptClaimed?: true | undefined
+      maxTime?: string | undefined
       /** those of an earlier quote or search, which then are the price ceiling */
       prices?:
         | Array<{

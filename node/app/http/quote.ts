@@ -3,6 +3,7 @@ import { omitUndefined } from '../../core/given.ts'
 import type { PlannedJob } from '../../jobs/dataset-rules.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { withTypedRule } from '../../jobs/people/audience-rules.ts'
 import { pricesOf } from '../../workloads/base/program-job.ts'
 import type { JobQuote } from '../schema/models.ts'
 
@@ -14,7 +15,7 @@ export async function quoteOf(
   job: QuotedJob,
   limits?: Parameters<typeof pricesOf>[1]
 ): Promise<JobQuote> {
-  const { audience } = await node.datasetRules.check(job)
+  const { audience } = await node.datasetRules.check(withTypedRule(job, node.people))
   const prices = await node.quote(job, audience)
   const { unitsPerJob, isPriceCeiling, maxCostMicro } = pricesOf({ ...job, prices }, limits)
   return { prices, maxTimeMs: job.needs.termMs, ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro }) }

@@ -96,11 +96,7 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
             <OpenNotebook job={job} />
           </LocalOnly>
         )}
-        {phase === 'ended' ? (
-          <RunAgain view={view}>Run again</RunAgain>
-        ) : (
-          <StopJob job={job} name={name} />
-        )}
+        {phase === 'ended' ? <RunAgain view={view}>Run again</RunAgain> : <StopJob job={job} name={name} />}
         <EditAndRunAgain view={view} />
       </div>
     </section>
