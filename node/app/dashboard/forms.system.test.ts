@@ -258,8 +258,8 @@ test(`${NEEDS_BROWSER} a study's trial offers no rerun`, async (t) => {
   const page = await open(t, 'Run')
   const sinceAt = Date.now()
   const space = { lr: { type: 'choice', values: [1, 2] } }
-  const study = { name: 'sweep', job: { command: 'python main.py' }, space, metric: 'loss', trials: 1 }
-  await responseJson(client.run.study.$post({ json: { ...study, folder: project('') } as never }))
+  const study = { name: 'sweep', job: { command: './run.sh' }, space, metric: 'loss', trials: 1 }
+  await responseJson(client.run.study.$post({ json: { ...study, folder: project(SCRIPT) } as never }))
   for await (const { event, job = '' } of anna.events({ sinceAt })) {
     if (event !== 'job:ended' || !(await anna.findJob(job)).name.startsWith('sweep')) continue
     const answered = page.waitForResponse(/submission/)
