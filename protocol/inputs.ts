@@ -57,6 +57,8 @@ export type Command =
   | { type: 'stopJob'; job: JobId }
   /** Lets a queued job wait for at least `waitMs` from now. */
   | { type: 'extendWait'; job: JobId; waitMs: number }
+  /** Asks the members of a running job to raise its time limit to `termMs`. */
+  | { type: 'extendTerm'; job: JobId; termMs: number }
   /** Replaces `peer` with another provider, either `now` or after the program's next checkpoint. */
   | { type: 'replaceMember'; job: JobId; peer: PeerId; now: boolean }
   /** Removes an ended job from the state, if nothing about it can change any more. */

@@ -64,6 +64,8 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   heartbeat: 'either:provider',
   renewAsk: 'either:provider',
   leaseRenew: 'provider',
+  termAsk: 'provider',
+  termAnswer: 'requester',
   finish: 'either:provider',
   release: 'provider',
   usageReceipt: 'nobody',

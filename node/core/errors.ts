@@ -5,6 +5,7 @@ import { errorsNamed } from '../../protocol/errors.ts'
  * Codes of `NodeError`. The less obvious ones:
  * - `machineKept`: a machine cannot be forgotten, because it is online, or belongs to the user or a friend.
  * - `notConfirmable`: the job is not waiting for its plan to be confirmed.
+ * - `notExtended`: the job's time limit was not raised.
  * - `notQueued`: the job has no wait that can be extended.
  * - `notReplaceable`: a provider of the job cannot be replaced.
  * - `noPort`: a port of the job cannot be reached.
@@ -17,6 +18,7 @@ export const NodeErrorCode = {
   earlierFailed: 'ERR_EARLIER_JOB',
   logGone: 'ERR_LOG_GONE',
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
+  notExtended: 'ERR_NOT_EXTENDED',
   notQueued: 'ERR_NOT_QUEUED',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
   inPlaceRefused: 'ERR_IN_PLACE_REFUSED',

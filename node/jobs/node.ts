@@ -246,6 +246,8 @@ export interface SwarmNode {
   stop(job: JobId): Promise<void>
   /** Lets a queued job wait for at least `waitMs` from now. It keeps its place. */
   extendWait(job: JobId, waitMs: number): Promise<void>
+  /** Raises a running job's time limit, counted from its start. Throws ERR_NOT_EXTENDED unless all members agree. */
+  extendTerm(job: JobId, termMs: number): Promise<void>
   confirm(job: JobId, accept: boolean): Promise<void>
   /** Confirms every plan that a waiting job gets, also after a restart. */
   acceptPlans(job: JobId): Promise<void>

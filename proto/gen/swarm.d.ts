@@ -5913,6 +5913,273 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a TermAsk.
+     * @deprecated Use swarm.TermAsk.$Properties instead.
+     */
+    interface ITermAsk extends swarm.TermAsk.$Properties {
+    }
+
+    /** Represents a TermAsk. */
+    class TermAsk {
+
+        /**
+         * Constructs a new TermAsk.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.TermAsk.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** TermAsk job. */
+        job: string;
+
+        /** TermAsk attempt. */
+        attempt: number;
+
+        /** TermAsk epoch. */
+        epoch: number;
+
+        /** TermAsk number. */
+        number: number;
+
+        /** TermAsk termMs. */
+        termMs: number;
+
+        /**
+         * Encodes the specified TermAsk message. Does not implicitly {@link swarm.TermAsk.verify|verify} messages.
+         * @param message TermAsk message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.TermAsk.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a TermAsk message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.TermAsk & swarm.TermAsk.$Shape} TermAsk
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.TermAsk & swarm.TermAsk.$Shape;
+
+        /**
+         * Creates a plain object from a TermAsk message. Also converts values to other types if specified.
+         * @param message TermAsk
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.TermAsk, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this TermAsk to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace TermAsk {
+
+        /** Properties of a TermAsk. */
+        interface $Properties {
+
+            /** TermAsk job */
+            job?: (string|null);
+
+            /** TermAsk attempt */
+            attempt?: (number|null);
+
+            /** TermAsk epoch */
+            epoch?: (number|null);
+
+            /** TermAsk number */
+            number?: (number|null);
+
+            /** TermAsk termMs */
+            termMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a TermAsk. */
+        type $Shape = swarm.TermAsk.$Properties;
+    }
+
+    /**
+     * Properties of a TermAnswer.
+     * @deprecated Use swarm.TermAnswer.$Properties instead.
+     */
+    interface ITermAnswer extends swarm.TermAnswer.$Properties {
+    }
+
+    /** Represents a TermAnswer. */
+    class TermAnswer {
+
+        /**
+         * Constructs a new TermAnswer.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.TermAnswer.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** TermAnswer job. */
+        job: string;
+
+        /** TermAnswer attempt. */
+        attempt: number;
+
+        /** TermAnswer epoch. */
+        epoch: number;
+
+        /** TermAnswer number. */
+        number: number;
+
+        /** TermAnswer limit. */
+        limit?: (swarm.TermLimit.$Properties|null);
+
+        /**
+         * Encodes the specified TermAnswer message. Does not implicitly {@link swarm.TermAnswer.verify|verify} messages.
+         * @param message TermAnswer message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.TermAnswer.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a TermAnswer message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.TermAnswer & swarm.TermAnswer.$Shape} TermAnswer
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.TermAnswer & swarm.TermAnswer.$Shape;
+
+        /**
+         * Creates a plain object from a TermAnswer message. Also converts values to other types if specified.
+         * @param message TermAnswer
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.TermAnswer, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this TermAnswer to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace TermAnswer {
+
+        /** Properties of a TermAnswer. */
+        interface $Properties {
+
+            /** TermAnswer job */
+            job?: (string|null);
+
+            /** TermAnswer attempt */
+            attempt?: (number|null);
+
+            /** TermAnswer epoch */
+            epoch?: (number|null);
+
+            /** TermAnswer number */
+            number?: (number|null);
+
+            /** TermAnswer limit */
+            limit?: (swarm.TermLimit.$Properties|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a TermAnswer. */
+        type $Shape = swarm.TermAnswer.$Properties;
+    }
+
+    /**
+     * Properties of a TermLimit.
+     * @deprecated Use swarm.TermLimit.$Properties instead.
+     */
+    interface ITermLimit extends swarm.TermLimit.$Properties {
+    }
+
+    /** Represents a TermLimit. */
+    class TermLimit {
+
+        /**
+         * Constructs a new TermLimit.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.TermLimit.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** TermLimit by. */
+        by: string;
+
+        /** TermLimit longestMs. */
+        longestMs: number;
+
+        /**
+         * Encodes the specified TermLimit message. Does not implicitly {@link swarm.TermLimit.verify|verify} messages.
+         * @param message TermLimit message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.TermLimit.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a TermLimit message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.TermLimit & swarm.TermLimit.$Shape} TermLimit
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.TermLimit & swarm.TermLimit.$Shape;
+
+        /**
+         * Creates a plain object from a TermLimit message. Also converts values to other types if specified.
+         * @param message TermLimit
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.TermLimit, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this TermLimit to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace TermLimit {
+
+        /** Properties of a TermLimit. */
+        interface $Properties {
+
+            /** TermLimit by */
+            by?: (string|null);
+
+            /** TermLimit longestMs */
+            longestMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a TermLimit. */
+        type $Shape = swarm.TermLimit.$Properties;
+    }
+
+    /**
      * Properties of a Diagnosis.
      * @deprecated Use swarm.Diagnosis.$Properties instead.
      */

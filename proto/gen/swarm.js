@@ -11742,6 +11742,488 @@ return LeaseRenew.toObject(this, $protobuf.util.toJSONOptions);
 return LeaseRenew;
 })();
 
+swarm.TermAsk = (function() {
+
+const TermAsk = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+TermAsk.prototype.job = "";
+TermAsk.prototype.attempt = 0;
+TermAsk.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+TermAsk.prototype.number = 0;
+TermAsk.prototype.termMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+TermAsk.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
+writer.uint32(24).uint64(message.epoch);
+if (message.number != null && $Object.hasOwnProperty.call(message, "number") && message.number !== 0)
+writer.uint32(32).uint32(message.number);
+if (message.termMs != null && $Object.hasOwnProperty.call(message, "termMs") && (typeof message.termMs === "object" ? message.termMs.low || message.termMs.high : message.termMs !== 0))
+writer.uint32(40).uint64(message.termMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+TermAsk.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.TermAsk();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.epoch = value;
+else
+delete message.epoch;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.number = value;
+else
+delete message.number;
+continue;
+}
+case 5: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.termMs = value;
+else
+delete message.termMs;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+TermAsk.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.epoch = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.epoch = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.number = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.termMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.termMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
+else if (typeof message.epoch === "number")
+object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+else
+object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
+if (message.number != null && $Object.hasOwnProperty.call(message, "number"))
+object.number = message.number;
+if (message.termMs != null && $Object.hasOwnProperty.call(message, "termMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.termMs = typeof message.termMs === "number" ? $BigInt(message.termMs) : $util.Long.fromBits(message.termMs.low >>> 0, message.termMs.high >>> 0, true).toBigInt();
+else if (typeof message.termMs === "number")
+object.termMs = options.longs === $String ? $String(message.termMs) : message.termMs;
+else
+object.termMs = options.longs === $String ? $util.Long.prototype.toString.call(message.termMs) : options.longs === $Number ? new $util.LongBits(message.termMs.low >>> 0, message.termMs.high >>> 0).toNumber(true) : message.termMs;
+return object;
+};
+
+TermAsk.prototype.toJSON = function() {
+return TermAsk.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return TermAsk;
+})();
+
+swarm.TermAnswer = (function() {
+
+const TermAnswer = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+TermAnswer.prototype.job = "";
+TermAnswer.prototype.attempt = 0;
+TermAnswer.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+TermAnswer.prototype.number = 0;
+TermAnswer.prototype.limit = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(TermAnswer.prototype, "_limit", {
+get: $util.oneOfGetter($oneOfFields = ["limit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+TermAnswer.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
+writer.uint32(24).uint64(message.epoch);
+if (message.number != null && $Object.hasOwnProperty.call(message, "number") && message.number !== 0)
+writer.uint32(32).uint32(message.number);
+if (message.limit != null && $Object.hasOwnProperty.call(message, "limit"))
+$root.swarm.TermLimit.encode(message.limit, writer.uint32(42).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+TermAnswer.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.TermAnswer();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.epoch = value;
+else
+delete message.epoch;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.number = value;
+else
+delete message.number;
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+message.limit = $root.swarm.TermLimit.decode(reader, reader.size(), $undefined, _depth + 1, message.limit);
+message._limit = "limit";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+TermAnswer.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.epoch = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.epoch = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.number = 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
+else if (typeof message.epoch === "number")
+object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+else
+object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
+if (message.number != null && $Object.hasOwnProperty.call(message, "number"))
+object.number = message.number;
+if (message.limit != null && $Object.hasOwnProperty.call(message, "limit"))
+object.limit = $root.swarm.TermLimit.toObject(message.limit, options, _depth + 1);
+return object;
+};
+
+TermAnswer.prototype.toJSON = function() {
+return TermAnswer.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return TermAnswer;
+})();
+
+swarm.TermLimit = (function() {
+
+const TermLimit = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+TermLimit.prototype.by = "";
+TermLimit.prototype.longestMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+TermLimit.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.by != null && $Object.hasOwnProperty.call(message, "by") && message.by !== "")
+writer.uint32(10).string(message.by);
+if (message.longestMs != null && $Object.hasOwnProperty.call(message, "longestMs") && (typeof message.longestMs === "object" ? message.longestMs.low || message.longestMs.high : message.longestMs !== 0))
+writer.uint32(16).uint64(message.longestMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+TermLimit.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.TermLimit();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.by = value;
+else
+delete message.by;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.longestMs = value;
+else
+delete message.longestMs;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+TermLimit.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.by = "";
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.longestMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.longestMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.by != null && $Object.hasOwnProperty.call(message, "by"))
+object.by = message.by;
+if (message.longestMs != null && $Object.hasOwnProperty.call(message, "longestMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.longestMs = typeof message.longestMs === "number" ? $BigInt(message.longestMs) : $util.Long.fromBits(message.longestMs.low >>> 0, message.longestMs.high >>> 0, true).toBigInt();
+else if (typeof message.longestMs === "number")
+object.longestMs = options.longs === $String ? $String(message.longestMs) : message.longestMs;
+else
+object.longestMs = options.longs === $String ? $util.Long.prototype.toString.call(message.longestMs) : options.longs === $Number ? new $util.LongBits(message.longestMs.low >>> 0, message.longestMs.high >>> 0).toNumber(true) : message.longestMs;
+return object;
+};
+
+TermLimit.prototype.toJSON = function() {
+return TermLimit.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return TermLimit;
+})();
+
 swarm.Diagnosis = (function() {
 
 const Diagnosis = function (properties) {

@@ -1,6 +1,6 @@
 /**
  * Checks the recorded event logs of simulations, testnets and crash tests for violations of the invariants I1 to I9,
- * I16 to I20 and I22. I10 (nothing of a job remains after cleanup) concerns the host and is tested there.
+ * I16 to I20, I22 and I23. I10 (nothing of a job remains after cleanup) concerns the host and is tested there.
  * `protocol/README.md` defines the invariants in section 11, and the log in section 12.
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
@@ -12,6 +12,7 @@ import { createSpendingRule } from './spending.ts'
 import { createUnpaidWorkRule, createVoucherRule } from './earnings.ts'
 import { createCeilingRule } from './prices.ts'
 import { createSplitRule } from './split.ts'
+import { createTermRule } from './terms.ts'
 import { createTotalRule } from './total.ts'
 
 export type { CheckOptions, Invariant, LogLine, Violation } from './rule.ts'
@@ -33,6 +34,7 @@ export function createChecker(options: CheckOptions = {}) {
     createLossRule(report),
     createSplitRule(report),
     createTotalRule(report),
+    createTermRule(report),
     createReplayRule(report),
     createSpendingRule(report),
     createVoucherRule(report),

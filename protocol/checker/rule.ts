@@ -33,6 +33,7 @@ export type Invariant =
   | 'I19'
   | 'I20'
   | 'I22'
+  | 'I23'
 
 /** A violated invariant, with the numbers (from 1) of the lines that show it. */
 export interface Violation {

@@ -47,6 +47,11 @@ export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, co
   return isScript ? withFeature(needs, Feature.slurm) : needs
 }
 
+/** Whether a converted Slurm script has a `--signal`, whose time is set when the script starts. */
+export function hasSlurmSignal(command: readonly string[]): boolean {
+  return command.some((arg) => /-m _swarm_slurm sbatch '?--signal=/.test(arg))
+}
+
 /** The provider's module that the job of `swarm dev` runs. */
 export const DEV_MODULE = '_swarm_dev'
 

@@ -341,6 +341,8 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     revision: 2
   },
   renewAsk: { type: 'renewAsk', ...at, epoch, unitMs: 31_000 },
+  termAsk: { type: 'termAsk', ...at, epoch, number: 1, termMs: 7_200_000 },
+  termAnswer: { type: 'termAnswer', ...at, epoch, number: 1, limit: { by: 'hours', longestMs: 3_600_000 } },
   leaseRenew: { type: 'leaseRenew', ...at, epoch, number: 2, unitMs: 20_000 },
   finish: { type: 'finish', ...at, outcome: { ...outcome, lastLines: [...outcome.lastLines] } },
   release: { type: 'release', ...at, cause: 'stopped' },

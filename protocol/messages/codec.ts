@@ -127,7 +127,9 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
   syncStatus: { id: 36, maxKib: 96, required: [...LEASE_FIELDS, 'sync'] },
   scalars: { id: 37, maxKib: 128, required: [...LEASE_FIELDS, 'number'] },
   poolStatus: { id: 38, maxKib: 24, required: ATTEMPT_FIELDS },
-  poolDemand: { id: 39, maxKib: 20, required: [...ATTEMPT_FIELDS, 'needs', 'needs.nodes'] }
+  poolDemand: { id: 39, maxKib: 20, required: [...ATTEMPT_FIELDS, 'needs', 'needs.nodes'] },
+  termAsk: { id: 40, maxKib: 1, required: [...LEASE_FIELDS, 'number', 'termMs'] },
+  termAnswer: { id: 41, maxKib: 1, required: [...LEASE_FIELDS, 'number'] }
 })
 
 const ALL_TYPES = Object.keys(MESSAGE_TYPES) as MessageType[]

@@ -18,7 +18,7 @@ import type {
 } from './market.ts'
 import type { Commit, Lease, Ready, Started, TunnelAnswer, TunnelOffer, Withdraw, Withdrawn } from './gang.ts'
 import type { Signed } from './common.ts'
-import type { Exited, Heartbeat, LeaseRenew, Members, Progress, RenewAsk } from './running.ts'
+import type { Exited, Heartbeat, LeaseRenew, Members, Progress, RenewAsk, TermAnswer, TermAsk } from './running.ts'
 import type {
   Finish,
   LeaseEnd,
@@ -66,6 +66,8 @@ export type Message =
   | Heartbeat
   | RenewAsk
   | LeaseRenew
+  | TermAsk
+  | TermAnswer
   | Finish
   | Release
   | UsageReceipt

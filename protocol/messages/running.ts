@@ -97,6 +97,26 @@ export interface LeaseRenew extends LeaseRef {
   voucher?: Voucher
 }
 
+/** Sets the term of a running lease, counted from its start. A higher `number` replaces a lower one. */
+export interface TermAsk extends LeaseRef {
+  type: 'termAsk'
+  number: number
+  termMs: number
+}
+
+/** The answer to a TermAsk. With `limit`, the term stays as it was. */
+export interface TermAnswer extends LeaseRef {
+  type: 'termAnswer'
+  number: number
+  limit?: TermLimit
+}
+
+/** The longest term that a provider can give a lease, and what sets it. */
+export interface TermLimit {
+  by: 'max-term' | 'hours' | 'reservation' | 'strangers-share'
+  longestMs: number
+}
+
 /** With `perNode`, to the lead: this member's own process has ended. Repeated until Finish. */
 export interface Exited extends LeaseRef {
   type: 'exited'

@@ -60,6 +60,10 @@ function typeSpecificProblem(body: Message): Malformed | undefined {
       return isSafeKey(WORD_PATTERN, body.code) ? undefined : malformed(body, 'code', 'is not a code')
     case 'heartbeat':
       return body.held && outcomeProblem(body, 'held.outcome', body.held.outcome)
+    case 'termAnswer':
+      return body.limit === undefined || isSafeKey(WORD_PATTERN, body.limit.by)
+        ? undefined
+        : malformed(body, 'limit.by', 'is not a code')
     case 'award':
       return blobProblem(body, 'archive', body.archive) ?? imageNeedProblem(body, body.needs)
     case 'commit':

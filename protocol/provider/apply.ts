@@ -88,6 +88,8 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
       if (row.phase === LeasePhase.stopping) return withSignedGrace({ ...row, renewals })
       return advanceLease(row, 'renew', record.mono, { renewals })
     }
+    case 'provider/termChanged':
+      return { ...row, termNumber: record.number, needs: { ...row.needs, termMs: record.termMs } }
     case 'provider/leaseLapsed':
       return advanceLease(row, 'lapse', record.mono, {})
     case 'provider/leaseEnding': {

@@ -83,6 +83,7 @@ export type DurableRecord = LeaseRecordBase &
     | { type: 'provider/gangTakenOver'; own: Signed<Lease>; mono: number }
     | { type: 'provider/gangResigned' }
     | { type: 'provider/leaseRenewed'; by: PeerId; number: number; unitMs: number; mono: number }
+    | { type: 'provider/termChanged'; number: number; termMs: number }
     | { type: 'provider/leaseLapsed'; mono: number }
     | {
         type: 'provider/leaseEnding'

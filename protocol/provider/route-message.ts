@@ -27,6 +27,7 @@ import type { Transition } from './transition.ts'
 import { onFreeRefused } from './bidding/reservations.ts'
 import { refusal } from '../messages/make.ts'
 import { onSyncStatus } from './lease/sync.ts'
+import { onTermAsk } from './lease/term.ts'
 import { onAmendment } from './gang/amendment.ts'
 import { noteGone } from './gang/outage.ts'
 
@@ -88,6 +89,7 @@ const LEASE_HANDLERS: Handlers<LeaseRow> = Object.freeze({
   members: onMembers,
   syncStatus: onSyncStatus,
   leaseRenew: onLeaseRenew,
+  termAsk: onTermAsk,
   finish: onFinish,
   leaseEndAck: onLeaseEndAck,
   result: onResult,

@@ -87,6 +87,8 @@ export interface LeaseRow {
   round?: number
   /** Training has started, and can now survive the loss of any member. */
   resilient?: true
+  /** The number of the last TermAsk that was accepted. Its term has replaced that of `needs`. */
+  termNumber?: number
   /** Each signer's latest sequence number, and the largest signed usage. */
   renewals: { numbers: Record<PeerId, number>; unitMs: number }
   /** Set once the lease starts to end. `apart` is the member that this one could not connect to. */

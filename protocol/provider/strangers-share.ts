@@ -15,7 +15,7 @@ const DEFAULT_SHARE = 0.03
 /** The bucket's capacity per unit. */
 const BUCKET_CAPACITY_MS = 7_200_000
 /** The longest run that may start on the strangers' share. */
-const LONGEST_RUN_MS = 3_600_000
+export const LONGEST_RUN_MS = 3_600_000
 
 export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object.freeze({}) })
 

@@ -2,7 +2,7 @@
 import { emptyFunnel, type Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
-import { type Gang, type Job, applyAlternative, applyFallback } from './job.ts'
+import { type Gang, type Job, applyAlternative, applyFallback, withTerm } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
@@ -84,6 +84,13 @@ function applyJob(job: Job, record: RequesterDurable): Job {
   switch (record.type) {
     case 'requester/waitExtended':
       return { ...job, spec: { ...job.spec, waitMs: record.waitMs } }
+    case 'requester/termAsked':
+      return withGang(job, record.attempt, (gang) => ({
+        ...longestTermFields(gang, Math.max(gang.terms.termMs, record.termMs)),
+        termAsk: { number: record.number, termMs: record.termMs }
+      }))
+    case 'requester/termSettled':
+      return applyTermSettled(job, record)
     case 'requester/offered':
       return { ...(record.isSplit ? asSplit(job) : asUnsplit(job)), attempt: record.attempt, plan: [], awards: [] }
     case 'requester/planned':
@@ -201,6 +208,21 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/forgotten':
       return job
   }
+}
+
+function applyTermSettled(job: Job, record: Extract<RequesterRecord, { type: 'requester/termSettled' }>): Job {
+  const { attempt, termMs, longestMs } = record
+  return withGang(withTerm(job, termMs), attempt, (gang) => ({
+    ...longestTermFields(gang, longestMs),
+    ...(gang.termAsk && { termAsk: { ...gang.termAsk, isSettled: true } }),
+    // Members that are added later take their term from the Commit.
+    ...(gang.commit && { commit: { ...gang.commit, terms: { ...gang.commit.terms, termMs } } })
+  }))
+}
+
+function longestTermFields({ terms }: Gang, termMs: number): Partial<Gang> {
+  const maxSilenceMs = termMs + terms.retentionMs
+  return { terms: { ...terms, termMs }, ...(terms.unattended === true && { maxSilenceMs }) }
 }
 
 function applyAccounted(state: RequesterState, record: Accounted): RequesterState {

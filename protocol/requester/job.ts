@@ -155,7 +155,10 @@ export interface Gang {
   driver: PeerId
   /** The members that sign lease renewals while the requester is offline, starting with the lead. */
   delegates: PeerId[]
+  /** After a TermAsk, `termMs` is the longest term that any member may have. */
   terms: Terms
+  /** The term that the members were last asked for, and whether all have accepted it. */
+  termAsk?: { number: number; termMs: number; isSettled?: true }
   /** How long to wait for a silent lead. Set only for jobs that tolerate a long loss of contact (`outlastsSilence`). */
   maxSilenceMs?: number
   /** Set if the members should see one directory, but one of them cannot mount it. */
@@ -392,6 +395,20 @@ export function applyAlternative(job: Job, attempt: number, index: number): Job 
     failures: 0,
     excluded: {}
   }
+}
+
+/** The job with this time limit, also in the forms that a later attempt may take. */
+export function withTerm(job: Job, termMs: number): Job {
+  const limited = <T extends Demands>(demands: T): T => ({ ...demands, needs: { ...demands.needs, termMs } })
+  const { otherwise, alternatives } = job.spec
+  const spec = limited(job.spec)
+  if (otherwise !== undefined) spec.otherwise = otherwise.map(limited)
+  if (alternatives !== undefined)
+    spec.alternatives = alternatives.map(({ concessions, choices: [first, ...others] }) => ({
+      concessions,
+      choices: [limited(first), ...others.map(limited)]
+    }))
+  return { ...job, spec, ...(job.unsplitNeeds && { unsplitNeeds: { ...job.unsplitNeeds, termMs } }) }
 }
 
 /** When the job began to look for providers. */

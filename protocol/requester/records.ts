@@ -23,6 +23,9 @@ export type RequesterDurable =
   | { type: 'requester/deferred'; job: JobId; spec: JobSpec; trace: string; at: number; waitsFor: AwaitedJob[] }
   /** Replaces the job's `JobSpec.waitMs`. */
   | { type: 'requester/waitExtended'; job: JobId; waitMs: number }
+  | { type: 'requester/termAsked'; job: JobId; attempt: number; number: number; termMs: number }
+  /** All members have the term `termMs`, and none has used more than `longestMs`. */
+  | { type: 'requester/termSettled'; job: JobId; attempt: number; termMs: number; longestMs: number }
   | { type: 'requester/offered'; job: JobId; attempt: number; isSplit?: true }
   | { type: 'requester/planned'; job: JobId; attempt: number; plan: PlanRow[]; funnel: Funnel; nodes?: number }
   | { type: 'requester/awarded'; job: JobId; attempt: number; peers: PeerId[] }

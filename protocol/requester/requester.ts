@@ -69,6 +69,7 @@ import {
   onRecruitRefused
 } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
+import { extendTerm, onTermAnswer, repeatTermAsk } from './running/term.ts'
 import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
 import { noteGoneLead } from './running/outage.ts'
@@ -140,6 +141,8 @@ function onCommand(transition: Transition, command: Command): void {
       return stopJob(transition, command.job)
     case 'extendWait':
       return extendWait(transition, command.job, command.waitMs)
+    case 'extendTerm':
+      return extendTerm(transition, command.job, command.termMs)
     case 'replaceMember':
       return replaceMember(transition, command.job, command.peer, command.now)
     case 'forgetJob':
@@ -186,6 +189,7 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (transition: Transition, messa
     members: onMembers,
     syncStatus: onSyncStatus,
     renewAsk: onRenewAsk,
+    termAnswer: onTermAnswer,
     withdrawn: onLeadAnswer,
     finish: finishing.onFinish,
     leaseEnd: onLeaseEnd,
@@ -296,6 +300,7 @@ const ON_TIMER: Readonly<Record<TimerName, JobHandler>> = Object.freeze({
     if (job.state === JobState.forming) return watchRestore(transition, job)
     repeatAmendment(transition, job)
     watchMembers(transition, job)
+    repeatTermAsk(transition, transition.job(job.job))
     recruit(transition, transition.job(job.job))
   },
   renew: renewLeases

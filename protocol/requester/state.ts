@@ -12,6 +12,7 @@ import type {
   Introduction,
   JobId,
   LeaseGrant,
+  TermLimit,
   Outcome,
   PeerId,
   QueuePlace,
@@ -153,6 +154,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   checkpointAttempt?: number
   /** The revision of the Commit that each member has acknowledged. */
   revisions?: Readonly<Record<PeerId, number>>
+  /** The last TermAsk that each member has answered. */
+  termAnswers?: Readonly<Record<PeerId, { epoch: number; number: number }>>
+  /** Which member refused the last longer term, and why. */
+  termRefusal?: (TermLimit & { peer: PeerId }) | undefined
   /** The search for a replacement: when providers were last asked, their bids, and the one that has an Award. */
   search?:
     | { askedMonoMs: number; bids: ReceivedBid[]; awarded?: { bid: ReceivedBid; monoMs: number }; hasAskedPools?: true }

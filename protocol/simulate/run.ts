@@ -271,6 +271,7 @@ class Run {
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setContacts(fault.contacts))
         return undefined
       case 'reclaim':
+      case 'extendTerm':
       case 'endLeases': {
         const { atMs, peer, ...fields } = fault
         const command = { cause: EndCause.stopped, ...fields }

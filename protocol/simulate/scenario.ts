@@ -103,6 +103,7 @@ export type FaultPlan =
   | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
   | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause; reasonCode?: string }
   | { type: 'reclaim'; atMs: number; peer: PeerId; job: JobId }
+  | { type: 'extendTerm'; atMs: number; peer: PeerId; job: JobId; termMs: number }
   /**
    * Injects a fault into the member with this rank in the first job, which must use `sync`. `forMs` is the duration of
    * a crash or a partition (`cut`). With `takeBack`, the provider's owner reclaims the machine.
@@ -174,7 +175,28 @@ export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash
   const networkNodes = rng.below(2) === 0 ? 0 : rng.below(MAX_NETWORK_NODES)
   const apart = faulty ? drawUnconnectablePairs(rng.fork('apart'), nodes.slice(0, providers)) : []
   if (faulty) faults.push(...drawSlowDisks(rng.fork('disks'), nodes, healAtMs))
-  return { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs: faulty ? healAtMs : 0, networkNodes, apart }
+  const scenario = { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs, networkNodes, apart }
+  return faulty ? withExtensions(rng.fork('terms'), scenario) : { ...scenario, healAtMs: 0 }
+}
+
+/** In a third of the runs, jobs start with short time limits and ask for longer ones, which some providers refuse. */
+function withExtensions(rng: Rng, scenario: Scenario): Scenario {
+  if (rng.below(3) > 0) return scenario
+  const shortMs = 30_000
+  const nodes = scenario.nodes.map((node) =>
+    rng.below(3) > 0 ? node : { ...node, settings: { ...node.settings, maxTermMs: shortMs + rng.below(2 * shortMs) } }
+  )
+  const jobs = scenario.jobs.map((job) => {
+    const needs = { ...job.spec.needs, termMs: 5_000 + rng.below(shortMs - 5_000) }
+    return { ...job, spec: { ...job.spec, needs } }
+  })
+  const extensions = jobs.flatMap(({ atMs, requester, job }) =>
+    Array.from({ length: 1 + rng.below(5) }, (): FaultPlan => {
+      const termMs = 10_000 + rng.below(3 * shortMs)
+      return { type: 'extendTerm', atMs: atMs + rng.below(shortMs), peer: requester, job, termMs }
+    })
+  )
+  return { ...scenario, nodes, jobs, faults: [...scenario.faults, ...extensions] }
 }
 
 /** In a third of the runs some journals are slow for a while: by seconds, or by up to three minutes. */

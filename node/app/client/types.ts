@@ -789,6 +789,8 @@ export interface JobState {
         memoryMib: number
       }
     | undefined
+  /** the time limit of each attempt; absent if it was not recorded */
+  maxTimeMs?: number | undefined
   dryRun?: true | undefined
   /** the planned, granted or leased providers, whichever is the latest */
   members: Array<{
@@ -4298,12 +4300,14 @@ export interface Operations {
     }
     answer: JobState
   }
-  /** Let a queued job wait for at least `waitMs` from now, in the same place */
+  /** Let a queued job wait longer in the same place, or raise the time limit of a running one */
   'POST /v1/jobs/:job/extend': {
     params: { job: string }
     body: {
-      /** counted from now */
-      waitMs: number
+      /** for a queued job; counted from now */
+      waitMs?: number | undefined
+      /** for a running job; counted from its start */
+      maxTimeMs?: number | undefined
     }
     answer: JobState
   }

@@ -239,6 +239,9 @@ export function createNodeDouble(): NodeDouble {
     async extendWait(job, waitMs) {
       node.calls.push(['extendWait', job, waitMs])
     },
+    async extendTerm(job, termMs) {
+      node.calls.push(['extendTerm', job, termMs])
+    },
     async replaceProvider(job, provider, now) {
       node.calls.push(['replaceProvider', job, provider, now])
     },

@@ -157,6 +157,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PATCH /v1/wallet': { body: { chain: 'local', rpc: 'http://127.0.0.1:8545' }, answer: WALLET },
   'POST /v1/wallet/send': { body: { to: '0x…', amount: '5TEST' } },
   'POST /v1/drain': { body: { deadlineMs: 3_600_000, stop: true } },
+  'POST /v1/jobs/:job/extend': { body: { maxTimeMs: 21_600_000 } },
   'POST /v1/run/job': { body: { folder: FOLDER, job: { command: 'python train.py', gpus: '24GB..', maxTime: '2h' } } },
   'POST /v1/run/map': {
     body: { folder: FOLDER, inputs: ['audio/*.mp3'], job: { command: 'python transcribe.py {}', gpus: '1' } }

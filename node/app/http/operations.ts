@@ -313,7 +313,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/jobs/:job/wait': ['Wait until the job reaches the requested state', JobSchema],
     'POST /v1/jobs/:job/stop': ['Stop a job', JobSchema],
     'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', JobSchema],
-    'POST /v1/jobs/:job/extend': ['Let a queued job wait for at least `waitMs` from now, in the same place', JobSchema],
+    'POST /v1/jobs/:job/extend': [
+      'Let a queued job wait longer in the same place, or raise the time limit of a running one',
+      JobSchema
+    ],
     'POST /v1/jobs/:job/replace': [
       'Replace `provider` with another provider, either `now` or after the program next writes to the job storage',
       JobSchema

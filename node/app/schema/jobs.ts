@@ -345,13 +345,16 @@ export const ConfirmSchema = z.object({
   accept: z.boolean(),
   inAdvance: z.boolean().optional().describe('with `accept`: confirm every plan that the job gets from now on')
 })
-export const ExtendSchema = z.object({
-  waitMs: z
-    .int()
-    .min(1)
-    .max(365 * DAY_MS)
-    .describe('counted from now')
-})
+const ExtensionMs = z
+  .int()
+  .min(1)
+  .max(365 * DAY_MS)
+export const ExtendSchema = z
+  .object({
+    waitMs: ExtensionMs.optional().describe('for a queued job; counted from now'),
+    maxTimeMs: ExtensionMs.optional().describe('for a running job; counted from its start')
+  })
+  .refine(({ waitMs, maxTimeMs }) => (waitMs === undefined) !== (maxTimeMs === undefined), 'give waitMs or maxTimeMs')
 /** `provider` is a member's name or peer id. */
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })

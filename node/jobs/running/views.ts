@@ -64,6 +64,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...omitUndefined({ maxNodes: job.spec.needs.maxNodes, totalGpus }),
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
+    maxTimeMs: job.spec.needs.termMs,
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...omitUndefined({

@@ -4,7 +4,6 @@
  */
 import { hash } from 'node:crypto'
 import { bodyDigest, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
-import { GRACE_MS, MAX_GRACE_MS, MAX_SKEW_MS } from '../../../protocol/limits.ts'
 import type { Commit, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { createLimiter } from '../p2p/limiter.ts'
@@ -13,7 +12,7 @@ import { createLimiter } from '../p2p/limiter.ts'
 const CHECKS_PER_SECOND = 200
 /** Verified Commits are cached, so that each is checked once instead of once per pair. */
 const MAX_CACHED_COMMITS = 64
-/** Disables the envelope's expiry check, because any comparison with NaN is false. */
+/** A Commit does not expire here, because its term can be raised. Any comparison with NaN is false. */
 const ANY_TIME = Number.NaN
 
 /** The membership from a verified Commit. */
@@ -21,8 +20,6 @@ export interface Gang {
   digest: string
   requester: PeerId
   members: ReadonlySet<PeerId>
-  /** Monotonic, so that a wall clock jump cannot end a tunnel. */
-  endsAtMonoMs: number
 }
 
 /** A rejected relay request. Its message is sent to the member and shown to the user. */
@@ -44,7 +41,6 @@ export class Gangs {
   verifyCommit(envelope: Uint8Array, from: PeerId): Gang {
     const key = hash('sha256', envelope)
     const gang = this.#gangs.get(key) ?? this.#check(envelope, from)
-    if (gang.endsAtMonoMs < performance.now()) throw new Refusal('the job is over')
     this.#gangs.set(key, gang)
     return gang
   }
@@ -56,9 +52,6 @@ export class Gangs {
     const isValid = commit !== undefined && isGranted(commit)
     this.#limiter.checked(from, isValid ? 'accept' : 'reject', envelope.length)
     if (!isValid) throw new Refusal('it cannot verify that this job exists')
-    const { termMs, phaseTimeoutMs, graceMs } = commit.body.terms
-    // Ranks save a checkpoint together after the lease term ends, so they need their tunnels for the grace period too.
-    const lifetimeMs = phaseTimeoutMs + termMs + Math.min(graceMs || GRACE_MS, MAX_GRACE_MS)
     const digest = bodyDigest(
       commit,
       (data) => hash('sha256', data, 'buffer'),
@@ -67,8 +60,7 @@ export class Gangs {
     return {
       digest: Buffer.from(digest).toString('hex'),
       requester: commit.from,
-      members: new Set(commit.body.members.map(({ peer }) => peer)),
-      endsAtMonoMs: performance.now() + commit.issuedAt - Date.now() + lifetimeMs + MAX_SKEW_MS
+      members: new Set(commit.body.members.map(({ peer }) => peer))
     }
   }
 }

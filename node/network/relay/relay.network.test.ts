@@ -11,7 +11,6 @@ import { openSocket } from '../paths/_net.ts'
 import type { DatagramPort } from '../paths/datagram-port.ts'
 import { relayJoiner } from './client.ts'
 import { TunnelRelays, type TunnelRelaysOptions } from './server.ts'
-import { Gangs } from './gangs.ts'
 import { decodeBind, encodeBind, encodeRequest } from './wire.ts'
 
 /** A member's grant for a job of the requester. */
@@ -134,14 +133,13 @@ test.serial('two members of a Commit exchange datagrams over a relay, and a chan
   await until(() => relays.count === 0, 'the relay ends when a member leaves')
 })
 
-test.serial('a relay serves only members of a job that all of them have granted, and only while it runs', async (t) => {
+test.serial('a relay serves only members of a job that all of them have granted', async (t) => {
   const { a, b, requester, join } = await relayed(t)
   const { port } = await openSocket(t)
   const refuses = async (reason: RegExp, attempt: Promise<unknown>) =>
     void (await t.throwsAsync(attempt, { message: reason }))
   await refuses(/does not have both members/, join(a, requester, port))
   await refuses(/does not have both members/, join(requester, a, port))
-  await refuses(/job is over/, join(a, b, port, commitBytes(requester, [a, b], {}, 2 * 3_600_000)))
   const forged = commitOf([grantOf(a, requester), { ...grantOf(a, requester), from: b.p2p.self }])
   await refuses(/cannot verify/, join(a, b, port, a.seal(forged)))
   await refuses(/cannot verify/, join(a, b, port, Buffer.from('no envelope')))
@@ -222,14 +220,11 @@ test.serial('a relay opens no more ports than it may', async (t) => {
   await t.throwsAsync(join(a, requester, port, commit), { message: /no free port/ })
 })
 
-test.serial('a relay serves a job during the grace period after its term, and no longer', async (t) => {
-  const { a, b, requester } = await relayed(t)
-  const gangs = new Gangs(network, createVerify())
-  const terms = { ...commitOf([grantOf(a, requester)]).terms, termMs: 3_600_000, graceMs: 600_000 }
-  const afterTerm = (ms: number) =>
-    gangs.verifyCommit(commitBytes(requester, [a, b], { terms }, terms.termMs + ms), a.p2p.self)
-  t.notThrows(() => afterTerm(terms.graceMs))
-  t.throws(() => afterTerm(2 * terms.graceMs), { message: /job is over/ })
+test.serial('a relay serves a job after the term of its Commit, which may have been raised', async (t) => {
+  const { a, b, requester, join } = await relayed(t)
+  const { port } = await openSocket(t)
+  const terms = { ...commitOf([grantOf(a, requester)]).terms, termMs: 3_600_000 }
+  await t.notThrowsAsync(join(a, b, port, commitBytes(requester, [a, b], { terms }, 5 * terms.termMs)))
 })
 
 test.serial('a pair ends at once when one of its sides is excluded', async (t) => {

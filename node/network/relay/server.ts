@@ -279,8 +279,7 @@ export class TunnelRelays {
   }
 
   #refresh(): void {
-    for (const pair of this.#pairs.values())
-      void (pair.gang.endsAtMonoMs < performance.now() ? this.#closePair(pair) : this.#syncKernel(pair))
+    for (const pair of this.#pairs.values()) void this.#syncKernel(pair)
   }
 
   #createPairLimiter(): (bytes: number) => boolean {

@@ -6,7 +6,7 @@ import { isGpu } from '../../fit/units.ts'
 import { yieldsTo } from './precedence.ts'
 import { MAX_SLOTS_PER_REQUESTER, MAX_WAITING } from '../../limits.ts'
 import { isSameKind } from '../../market/turn.ts'
-import type { Refusal } from '../../messages/messages.ts'
+import type { PeerId, Refusal } from '../../messages/messages.ts'
 import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
@@ -95,6 +95,17 @@ function fitsByMono(view: QueueView, entry: Waiting): number {
 /** When a claim needs its units. A gang also waits for its other providers. */
 function claimMono(view: QueueView, claim: Waiting): number {
   return Math.max(fitsByMono(view, claim), claim.askedMono + (claim.turn?.claimInMs ?? 0))
+}
+
+/**
+ * The start of the first claim that would start later in the `changed` state, or Infinity. A requester may delay its
+ * own claims.
+ */
+export function firstDelayedClaimMono(view: QueueView, changed: QueueView, requester: PeerId): number {
+  const delayed = claimsOf(view).filter(
+    (claim) => claim.requester !== requester && claimMono(changed, claim) > claimMono(view, claim)
+  )
+  return Math.min(...delayed.map((claim) => claimMono(view, claim)))
 }
 
 /** The claims of the owner, friends and members that are served before this job, in order. */

@@ -2,7 +2,6 @@
  * Takes a member from a connected mesh to Started: starts Ray, sends Ready to the lead (`commit.driver`), waits for the
  * others, and sends Withdraw on a timeout. The head is the member that runs Ray's head node.
  */
-import { maxTermOf } from '../../provider-settings.ts'
 import { WITHDRAW_MS } from '../../limits.ts'
 import type { MessageOf, Signed } from '../../messages/messages.ts'
 import { EndCause, type Lease } from '../../messages/messages.ts'
@@ -17,6 +16,7 @@ import { isMeshed, isOpen } from './mesh.ts'
 import { rankField, startRank } from './ranks.ts'
 import { isReplacement } from '../../messages/roster.ts'
 import { isFunded } from './deposit.ts'
+import { startTermTimer } from './term.ts'
 
 /**
  * Starts Ray: on the head once it has joined the mesh, and on a worker once its tunnel to the head is open and it has
@@ -116,11 +116,7 @@ function confirmStarted(transition: Transition, row: LeaseRow): void {
 
 /** After Started: starts the timers for the term, the lapse and a late renewal. */
 export function startRunningTimers(transition: Transition, row: LeaseRow): void {
-  if (row.commit === undefined) return
-  // The provider's `maxTermMs` caps jobs that declare no duration.
-  const { settings } = transition.state.live
-  const maxTermMs = settings === undefined ? Infinity : maxTermOf(settings, row.requester)
-  transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, row.needs.termMs, maxTermMs))
+  startTermTimer(transition, row.lease)
   startRenewalTimers(transition, row)
 }
 

@@ -42,9 +42,9 @@ export function mayRejoin(job: Job, gang: Gang, peer: PeerId): boolean {
 }
 
 /** How much longer the attempt can run. The margin admits a provider whose hours end with the lead's. */
-export function remainingTermMs(transition: Transition, job: Job, { terms, elapsedMs }: Gang): number {
+export function remainingTermMs(transition: Transition, job: Job, { elapsedMs }: Gang): number {
   const { leadEndsInMs = Infinity } = transition.live(job.job)
-  return Math.max(1, Math.min(terms.termMs - Math.max(1, elapsedMs), leadEndsInMs - LOST_MS))
+  return Math.max(1, Math.min(job.spec.needs.termMs - Math.max(1, elapsedMs), leadEndsInMs - LOST_MS))
 }
 
 /** Tells the user, once, that the job does not add a provider that it could not keep to the end. */

@@ -86,10 +86,11 @@ export function addJobCommands(program: Command): void {
       'after',
       '\nFlags override those of the earlier job. Environment variables that did not come\nfrom a file must be passed again.'
     )
-  add('extend', 'let a queued job wait longer, without losing its place')
-    .runs(() => import('./extend.ts'), 'extendWait')
-    .usage('<job> --wait <TIME>')
+  add('extend', 'let a running job run longer, or a queued job wait longer')
+    .runs(() => import('./extend.ts'), 'extendJob')
+    .usage('<job> --max-time <TIME> | --wait <TIME>')
     .addArgument(JOB_ARGUMENT)
+    .option('--max-time <TIME>', 'the new time limit, counted from its start, like 6h')
     .option('--wait <TIME>', 'stay queued for up to this long from now, like 4h or 2d')
   add('replace', 'replace a slow provider in a running job')
     .runs(loadManage, 'replaceProvider')

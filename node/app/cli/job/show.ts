@@ -35,6 +35,7 @@ import { latestScalarsIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
+import { timeLimitText } from '../../format/time-limit.ts'
 import { memberStateText } from '../../format/members.ts'
 import { isReturned } from '../../../../protocol/messages/roster.ts'
 
@@ -137,6 +138,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
       endedAt === undefined
         ? ''
         : `${dateTime(endedAt)}${startedAt === undefined ? '' : `  (ran ${duration(endedAt - startedAt)})`}`,
+    'time limit': endedAt === undefined ? timeLimitText(view) : '',
     attempt: `${view.attempt}${restartsText(events)}`,
     'waiting for':
       view.waiting === undefined

@@ -150,8 +150,11 @@ export function jobRoutes(context: ApiContext) {
       return c.json(await node.findJob(id))
     })
     .post('/:job/extend', job, accept('json', ExtendSchema), async (c) => {
-      await node.extendWait(c.req.valid('param').job, c.req.valid('json').waitMs)
-      return c.json(await node.findJob(c.req.valid('param').job))
+      const { job: id } = c.req.valid('param')
+      const { waitMs, maxTimeMs } = c.req.valid('json')
+      if (waitMs !== undefined) await node.extendWait(id, waitMs)
+      if (maxTimeMs !== undefined) await node.extendTerm(id, maxTimeMs)
+      return c.json(await node.findJob(id))
     })
     .post('/:job/replace', job, accept('json', ReplaceSchema), async (c) => {
       const { provider, now } = c.req.valid('json')

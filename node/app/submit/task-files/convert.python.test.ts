@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
-import { withSlurm } from '../../../../protocol/fit/features.ts'
+import { hasSlurmSignal, withSlurm } from '../../../../protocol/fit/features.ts'
 import { CODE_FOLDER } from '../../../core/installation.ts'
 import { installsInProgram } from '../../../lease/sandbox/index-variables.ts'
 import { rankVariables } from '../../../lease/work/rank-variables.ts'
@@ -310,6 +310,8 @@ test('Slurm: --signal takes names and numbers, and needs a provider that sends i
   for (const text of ['', '0', '65', 'X:INT', 'INT@1m', 'INT@65536']) t.is(warningSignal(text), undefined)
   const { command } = readJobFile(printed(converted(t, '#SBATCH -o log --signal=B:USR1')), {})
   t.deepEqual(withSlurm({}, command), { features: ['slurm'] })
+  t.true(hasSlurmSignal(command))
+  t.false(hasSlurmSignal(readJobFile(printed(converted(t, '#SBATCH -o log')), {}).command ?? []))
 })
 
 /** Prints 143 if the signal has spared its child. */

@@ -56,7 +56,7 @@ export function convertSlurm(task: Conversion): void {
     ...convertArray(task, script)
   }
   const files = ['output', 'error', 'input'].flatMap((key) => (key in options ? `--${key}=${options[key]}` : []))
-  // `withSlurm` expects the signal as the first argument.
+  // `hasSlurmSignal` expects the signal as the first argument.
   const runnerOptions = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
   const args = [...runnerOptions, `./${path}`, ...typed.args].map(shellWord)
   const lines = [

@@ -46,8 +46,7 @@ import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
-import { extensionObstacle } from '../../../../protocol/requester/waiting.ts'
-import { formatDuration } from '../../../core/text/duration.ts'
+import { extendTerm, extendWait } from './extension.ts'
 import { mayBeMultiNode } from '../../fields/size.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
@@ -57,12 +56,6 @@ function phaseIndex(phase: Job.JobPhase): number {
 
 /** The number of recent jobs that a forecast searches for earlier runs. */
 const JOBS_COMPARED = 500
-
-const NOT_EXTENDED = {
-  'not-queued': 'is no longer queued; only its wait for a provider can be extended, not its time limit',
-  deferred: 'still waits for other jobs, and its --wait starts after them; extend it then',
-  workload: 'belongs to a service, map or study, which decides how long it waits; `swarm ps` shows which'
-}
 
 /** Implements the job methods of `SwarmNode`. `RunningNode` adds the rest. */
 export class RequesterSide {
@@ -349,16 +342,13 @@ export class RequesterSide {
   }
 
   async extendWait(job: JobId, waitMs: number): Promise<void> {
-    if ((await this.findJob(job)).phase === 'ended')
-      throw new NodeError(
-        NodeErrorCode.jobNotRunning,
-        `job ${job} has already ended; to queue it again: swarm job again ${job} --wait ${formatDuration(waitMs)}`
-      )
-    const found = this.#state.requester.jobs[job]
-    const obstacle = found === undefined ? 'not-queued' : extensionObstacle(found)
-    if (obstacle !== undefined) throw new NodeError(NodeErrorCode.notQueued, `job ${job} ${NOT_EXTENDED[obstacle]}`)
-    this.parts.interpreter.input({ type: 'command', command: { type: 'extendWait', job, waitMs } })
-    await this.parts.interpreter.written()
+    await this.findJob(job)
+    await extendWait(this.parts, job, waitMs)
+  }
+
+  async extendTerm(job: JobId, termMs: number): Promise<void> {
+    await this.findJob(job)
+    await extendTerm(this.parts, job, termMs)
   }
 
   async confirm(job: JobId, accept: boolean): Promise<void> {

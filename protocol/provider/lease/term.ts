@@ -1,0 +1,66 @@
+/** The term of a running lease, which its requester may raise (README, section 6.6). */
+import type { MessageOf, TermLimit } from '../../messages/messages.ts'
+import { maxTermOf } from '../../provider-settings.ts'
+import { apply } from '../apply.ts'
+import { firstDelayedClaimMono } from '../bidding/backfill.ts'
+import { isLive } from '../lease-phases.ts'
+import type { DurableRecord } from '../record.ts'
+import type { LeaseRow } from '../state.ts'
+import { LONGEST_RUN_MS } from '../strangers-share.ts'
+import { timerKey, type Transition } from '../transition.ts'
+import { queueOf } from '../waiting.ts'
+
+type TermChange = Extract<DurableRecord, { type: 'provider/termChanged' }>
+
+function longestTermMs({ state: { live } }: Transition, { requester }: LeaseRow): number {
+  return live.settings === undefined ? Infinity : maxTermOf(live.settings, requester)
+}
+
+/** Sets the timer that ends a started lease. */
+export function startTermTimer(transition: Transition, lease: string): void {
+  const row = transition.row(lease)
+  if (row?.commit === undefined || row.startedMono === undefined) return
+  // The provider's `maxTermMs` caps jobs that declare no duration.
+  const maxTermMs = longestTermMs(transition, row)
+  const committedMs = row.termNumber === undefined ? row.commit.terms.termMs : Infinity
+  const endMono = row.startedMono + Math.min(committedMs, row.needs.termMs, maxTermMs)
+  transition.setTimer(timerKey('phase', lease), Math.max(1, endMono - transition.at.monoMs))
+}
+
+/** A shorter term is always accepted, since the requester uses it to undo a raise that another member has refused. */
+export function onTermAsk(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'termAsk'>): void {
+  const { lease, job, attempt, epoch, termNumber = 0 } = row
+  const { number, termMs } = body
+  if (from !== row.requester || body.epoch !== epoch) return transition.drop(from, body, 'not of this lease')
+  if (!isLive(row.phase) || row.grant.payment !== undefined)
+    return transition.drop(from, body, 'the lease is paid, or not running')
+  if (number < termNumber) return transition.drop(from, body, 'not the latest number')
+  const answer = { type: 'termAnswer', job, attempt, epoch, number } as const
+  if (number === termNumber) return transition.send(from, answer)
+  const change: TermChange = { type: 'provider/termChanged', lease, epoch, number, termMs }
+  const limit = termMs > row.needs.termMs ? exceededLimit(transition, row, change) : undefined
+  if (limit !== undefined) return transition.send(from, { ...answer, limit })
+  transition.record(change)
+  // An unchanged term keeps its timer, even if the owner has lowered her limit since the start.
+  if (termMs !== row.needs.termMs) startTermTimer(transition, lease)
+  transition.emit('lease:term-changed', row, { termMs })
+  transition.send(from, answer)
+}
+
+/** The tightest of the limits that the new term would exceed. */
+function exceededLimit(transition: Transition, row: LeaseRow, change: TermChange): TermLimit | undefined {
+  const { state, options, at } = transition
+  const { leasesEndAt = Infinity } = state.live.settings ?? {}
+  const startedMono = row.startedMono ?? at.monoMs
+  const changed = { state: apply(state, change), options, at }
+  const limits: TermLimit[] = [
+    { by: 'max-term', longestMs: longestTermMs(transition, row) },
+    { by: 'hours', longestMs: leasesEndAt - at.wallMs + at.monoMs - startedMono },
+    { by: 'reservation', longestMs: firstDelayedClaimMono(transition, changed, row.requester) - startedMono },
+    { by: 'strangers-share', longestMs: row.lease in queueOf(transition).share.runs ? LONGEST_RUN_MS : Infinity }
+  ]
+  const [tightest] = limits
+    .filter(({ longestMs }) => longestMs < change.termMs)
+    .sort((a, b) => a.longestMs - b.longestMs)
+  return tightest && { by: tightest.by, longestMs: Math.max(0, Math.floor(tightest.longestMs)) }
+}
