@@ -53,6 +53,8 @@ test('swarm --help fits 40 lines of 80 columns, names real commands, and points 
   const help = await printedFor('--help')
   t.regex(help, /^(.{0,80}\n){20,40}$/)
   t.regex(help, /swarm help --all/)
+  for (const name of ['network', 'queue', 'tune']) t.regex(help, new RegExp(`^ {2}swarm ${name} `, 'm'))
+  t.notRegex(help, /USD|price|cost|earn|spend/)
   for (const [, path = ''] of help.matchAll(/^ {2}swarm((?: [a-z]+(?= ))+)/gm)) await t.notThrowsAsync(commandAt(path))
   for (const typed of ['-h', 'help']) t.is(await printedFor(typed), help)
   const all = await printedFor('help --all')
@@ -143,16 +145,17 @@ test('swarm exec leaves the flags of a command to it, with or without two dashes
   }
 })
 
-test('swarm run -h fits one screen and agrees with --help, which has every flag', async (t) => {
+test('swarm run --help fits 60 lines and agrees with --help-all, which has every flag', async (t) => {
   const printed = async (flag: string): Promise<string> => {
     let text = ''
     const run = (await commandAt('run')).configureOutput({ writeOut: (part) => (text += part) })
-    await t.throwsAsync(run.parseAsync(['--nodes', '2', flag], { from: 'user' }), { code: 'commander.helpDisplayed' })
+    await t.throwsAsync(run.parseAsync(['--nodes', '2', flag], { from: 'user' }), { message: '(outputHelp)' })
     return text
   }
-  const short = await printed('-h')
-  const long = await printed('--help')
-  t.regex(short, /^(.{0,80}\n){10,22}$/)
+  const short = await printed('--help')
+  const long = await printed('--help-all')
+  t.regex(short, /^(.{0,80}\n){10,60}$/)
+  t.is(await printed('-h'), short)
   const { options } = await commandAt('run')
   for (const [, flags, byDefault = ''] of short.matchAll(/^ {2}(-.*?) {2}.*?(\(default: .*)?$/gm))
     t.true(options.find((option) => option.flags === flags)?.description.includes(byDefault), flags)

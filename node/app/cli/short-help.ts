@@ -9,29 +9,27 @@ Run jobs:
   swarm run --gpus 1 -- python train.py
                                run a program, and download the files it writes
   swarm ps                     list your jobs
+  swarm queue                  show who has the GPUs, and when your jobs start
   swarm logs JOB               print a job's output; -f follows it
   swarm cancel JOB             stop a job
-  swarm job show JOB           show its state, its cost, or why it waits
+  swarm job show JOB           show its state, or why it waits
   swarm job result JOB -o DIR  copy its result files into a directory
+  swarm tune study.yaml        search for hyperparameters
 
 Serve and train models:
   swarm serve hf:OWNER/MODEL   serve a model with an OpenAI-compatible API
   swarm serve stop NAME        stop it; \`swarm serve list\` has the names
   swarm finetune MODEL FILE    fine-tune a model on your examples
 
-Machines and friends:
-  swarm machines               list your own and your friends' machines
-  swarm providers              list the GPUs on offer, with their prices
+Machines, friends and labs:
+  swarm machines               list the machines that you can use
   swarm start -d               start this machine's node in the background
   swarm status                 show the node; \`swarm stop\` stops it
-  swarm invite NAME            lend this machine to a friend
-  swarm join INVITATION        accept a friend's invitation
-  swarm provider set           change who may use it, its hours or its price
-
-Money:
-  swarm limit 50USD            set a monthly spending limit for your jobs
-  swarm limit                  show the limit, and what you spent this month
-  swarm earnings               show what you earned, spent and owe, by month
+  swarm provider set           change who may use this machine, or its hours
+  swarm invite NAME            lend it to a friend
+  swarm network new NAME       found a lab's private network
+  swarm network invite NAME    add a member; \`swarm network -h\` has more
+  swarm join INVITATION        accept an invitation
 
 Set up and troubleshoot:
   swarm dashboard              open the web dashboard
@@ -39,7 +37,7 @@ Set up and troubleshoot:
   swarm update                 update Swarm
 
 Flags of a command: swarm COMMAND --help
-All commands (shells, notebooks, maps, datasets, settings, …): swarm help --all
+All commands (shells, notebooks, maps, datasets, payment, …): swarm help --all
 `
 
 /** Makes the program list all commands only if `--all` is given. */

@@ -46,16 +46,19 @@ class LazyCommand extends Command {
   #takesCommand = false
   #shortHelp: string | undefined
 
-  /** Sets what `-h` prints. `--help` still prints everything. */
+  /** Sets what `--help` prints, and adds `--help-all` for the complete text. */
   shortHelp(text: string): this {
     this.#shortHelp = text
-    return this
+    const option = new Option('--help-all', 'show all flags').helpGroup(GLOBAL_GROUP)
+    return this.addOption(option).on('option:help-all', () => {
+      this.#shortHelp = undefined
+      this.help()
+    })
   }
 
   override outputHelp(context?: HelpContext | ((text: string) => string)): void {
-    const flag = this.args.find((word) => word === '-h' || word === '--help')
-    if (flag === '-h' && this.#shortHelp !== undefined) this.configureOutput().writeOut?.(this.#shortHelp)
-    else super.outputHelp(context as HelpContext)
+    if (this.#shortHelp === undefined) super.outputHelp(context as HelpContext)
+    else this.configureOutput().writeOut?.(this.#shortHelp)
   }
 
   /** Treats everything from the second argument on as a command to run, even without `--`: `swarm exec JOB ls -l`. */
@@ -179,7 +182,8 @@ function toUsageError(error: unknown, command: Command, argv: string[]): unknown
     error.code === 'commander.excessArguments' ? wrongCommandError(pathOf(command), command.args) : undefined
   if (wrongCommand !== undefined) return wrongCommand
   const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
-  const help = command.parent === null ? 'swarm help --all' : `${pathOf(command)} --help`
+  const flag = command.options.some(({ long }) => long === '--help-all') ? '--help-all' : '--help'
+  const help = command.parent === null ? 'swarm help --all' : `${pathOf(command)} ${flag}`
   return new UsageError(text, `see \`${help}\``, { cause: error })
 }
 

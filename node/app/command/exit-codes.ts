@@ -1,4 +1,4 @@
-/** The table of exit codes, for every command, for `--json`, and for `swarm run --help`. */
+/** The table of exit codes, for every command, for `--json`, and for `swarm run --help-all`. */
 
 /**
  * Swarm's own exit codes, chosen not to clash with those of the programs that it runs. Programs often exit with 1, so
