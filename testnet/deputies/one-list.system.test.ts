@@ -74,12 +74,15 @@ test(`${NEEDS} the commands for jobs find them in either place`, async (t) => {
     ['RUN --name=reader --after=train --data=input=job:train -- python read.py', /means the job j-\w+ on host/],
     ['job wait reader', /read late/],
     ['RUN --after=reader --no-deputy -- true', /needs reader, which your deputy on host manages/, 2],
-    ['job again reader -dy --name=long -- python wait.py', /close this machine/]
+    ['job again reader -dy --name=long --max-time=1h -- python wait.py', /close this machine/]
   ])
   await untilRunning('long')
   await check(t, [
     ['exec long -- cat wait.py', /time\.sleep/],
     ['job replace long nobody', /its providers are gpu/, 120],
+    ['job extend long --max-time 30m', /limit of 1h: a limit can only be raised/, 2],
+    ['job extend long --max-time 2h', /may run for 2 h/],
+    ['job show long', /time limit +2 h/],
     ['job forward long 80', /works only for this machine's jobs/, 2],
     ['RUN --name=near --no-deputy -- python wait.py', /awake/],
     ['cancel near typo', /no job 'typo'/, 2],
