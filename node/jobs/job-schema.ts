@@ -183,7 +183,7 @@ export const JobSchema = z.object({
     .object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() })
     .optional()
     .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent if they were not recorded'),
-  maxTimeMs: Count.optional().describe('the time limit of each attempt; absent if it was not recorded'),
+  maxTimeMs: Count.optional().describe('the time limit of the latest attempt; absent if it was not recorded'),
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
   lastRanOn: z

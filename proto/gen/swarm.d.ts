@@ -3673,6 +3673,9 @@ export namespace swarm {
         /** LeaseGrant absence. */
         absence?: (swarm.AbsencePolicy.$Properties|null);
 
+        /** LeaseGrant maxTermMs. */
+        maxTermMs?: (number|null);
+
         /**
          * Encodes the specified LeaseGrant message. Does not implicitly {@link swarm.LeaseGrant.verify|verify} messages.
          * @param message LeaseGrant message or plain object to encode
@@ -3752,6 +3755,9 @@ export namespace swarm {
 
             /** LeaseGrant absence */
             absence?: (swarm.AbsencePolicy.$Properties|null);
+
+            /** LeaseGrant maxTermMs */
+            maxTermMs?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

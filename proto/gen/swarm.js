@@ -7155,6 +7155,7 @@ LeaseGrant.prototype.payment = null;
 LeaseGrant.prototype.payee = null;
 LeaseGrant.prototype.voucher = null;
 LeaseGrant.prototype.absence = null;
+LeaseGrant.prototype.maxTermMs = null;
 
 let $oneOfFields;
 
@@ -7179,6 +7180,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(LeaseGrant.prototype, "_absence", {
 get: $util.oneOfGetter($oneOfFields = ["absence"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseGrant.prototype, "_maxTermMs", {
+get: $util.oneOfGetter($oneOfFields = ["maxTermMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -7211,6 +7218,8 @@ for (let i = 0; i < message.addrs.length; ++i)
 writer.uint32(74).string(message.addrs[i]);
 if (message.introducedBy != null && $Object.hasOwnProperty.call(message, "introducedBy") && message.introducedBy !== "")
 writer.uint32(82).string(message.introducedBy);
+if (message.maxTermMs != null && $Object.hasOwnProperty.call(message, "maxTermMs"))
+writer.uint32(88).uint64(message.maxTermMs);
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 $root.swarm.Payment.encode(message.payment, writer.uint32(962).fork(), _depth + 1).ldelim();
 if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))
@@ -7365,6 +7374,13 @@ message.absence = $root.swarm.AbsencePolicy.decode(reader, reader.size(), $undef
 message._absence = "absence";
 continue;
 }
+case 11: {
+if (wireType !== 0)
+break;
+message.maxTermMs = reader.uint64();
+message._maxTermMs = "maxTermMs";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -7457,6 +7473,13 @@ object.addrs[j] = message.addrs[j];
 }
 if (message.introducedBy != null && $Object.hasOwnProperty.call(message, "introducedBy"))
 object.introducedBy = message.introducedBy;
+if (message.maxTermMs != null && $Object.hasOwnProperty.call(message, "maxTermMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.maxTermMs = typeof message.maxTermMs === "number" ? $BigInt(message.maxTermMs) : $util.Long.fromBits(message.maxTermMs.low >>> 0, message.maxTermMs.high >>> 0, true).toBigInt();
+else if (typeof message.maxTermMs === "number")
+object.maxTermMs = options.longs === $String ? $String(message.maxTermMs) : message.maxTermMs;
+else
+object.maxTermMs = options.longs === $String ? $util.Long.prototype.toString.call(message.maxTermMs) : options.longs === $Number ? new $util.LongBits(message.maxTermMs.low >>> 0, message.maxTermMs.high >>> 0).toNumber(true) : message.maxTermMs;
 if (message.payment != null && $Object.hasOwnProperty.call(message, "payment"))
 object.payment = $root.swarm.Payment.toObject(message.payment, options, _depth + 1);
 if (message.payee != null && $Object.hasOwnProperty.call(message, "payee"))

@@ -74,7 +74,7 @@ function full(body: Message): Message {
     case 'resourceAdvert':
       return { ...body, versions: fullVersions(body.versions), payment }
     case 'leaseGrant':
-      return { ...body, versions: fullVersions(body.versions), payment, payee, voucher, absence }
+      return { ...body, versions: fullVersions(body.versions), payment, payee, voucher, absence, maxTermMs: 3_600_000 }
     case 'usageReceipt':
       return { ...body, payment }
     case 'renewAsk':

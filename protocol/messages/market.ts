@@ -294,6 +294,8 @@ export interface LeaseGrant extends LeaseRef {
   /** The introducer, if the requester got the units through an `Introduction`. */
   introducedBy?: PeerId
   absence?: AbsencePolicy
+  /** The provider's longest term, if that shortens a job with the default term. */
+  maxTermMs?: number
   /** Absent: the price is in credits. */
   payment?: Payment
   /** Set if the lease is paid through a channel. */

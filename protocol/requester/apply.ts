@@ -2,7 +2,7 @@
 import { emptyFunnel, type Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
-import { type Gang, type Job, applyAlternative, applyFallback, withTerm } from './job.ts'
+import { type Gang, type Job, applyAlternative, applyFallback, termOf, withTerm } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
@@ -87,7 +87,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/termAsked':
       return withGang(job, record.attempt, (gang) => ({
         ...longestTermFields(gang, Math.max(gang.terms.termMs, record.termMs)),
-        termAsk: { number: record.number, termMs: record.termMs }
+        termAsk: { number: record.number, termMs: record.termMs, agreedMs: termOf(job) }
       }))
     case 'requester/termSettled':
       return applyTermSettled(job, record)
@@ -212,9 +212,9 @@ function applyJob(job: Job, record: RequesterDurable): Job {
 
 function applyTermSettled(job: Job, record: Extract<RequesterRecord, { type: 'requester/termSettled' }>): Job {
   const { attempt, termMs, longestMs } = record
-  return withGang(withTerm(job, termMs), attempt, (gang) => ({
+  return withGang(withTerm(job, Math.max(termMs, job.spec.needs.termMs)), attempt, (gang) => ({
     ...longestTermFields(gang, longestMs),
-    ...(gang.termAsk && { termAsk: { ...gang.termAsk, isSettled: true } }),
+    ...(gang.termAsk && { termAsk: { ...gang.termAsk, agreedMs: termMs, isSettled: true } }),
     // Members that are added later take their term from the Commit.
     ...(gang.commit && { commit: { ...gang.commit, terms: { ...gang.commit.terms, termMs } } })
   }))

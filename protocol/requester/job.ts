@@ -157,8 +157,8 @@ export interface Gang {
   delegates: PeerId[]
   /** After a TermAsk, `termMs` is the longest term that any member may have. */
   terms: Terms
-  /** The term that the members were last asked for, and whether all have accepted it. */
-  termAsk?: { number: number; termMs: number; isSettled?: true }
+  /** The term that the members were last asked for, and the last that all of them have accepted. */
+  termAsk?: { number: number; termMs: number; agreedMs: number; isSettled?: true }
   /** How long to wait for a silent lead. Set only for jobs that tolerate a long loss of contact (`outlastsSilence`). */
   maxSilenceMs?: number
   /** Set if the members should see one directory, but one of them cannot mount it. */
@@ -395,6 +395,12 @@ export function applyAlternative(job: Job, attempt: number, index: number): Job 
     failures: 0,
     excluded: {}
   }
+}
+
+/** The time limit of the current attempt. A provider's limit can make it shorter than the job's default. */
+export function termOf(job: Job): number {
+  const gang = gangOf(job)
+  return gang?.termAsk?.agreedMs ?? gang?.terms.termMs ?? job.spec.needs.termMs
 }
 
 /** The job with this time limit, also in the forms that a later attempt may take. */

@@ -5,7 +5,7 @@
 import { GRACE_MS } from '../limits.ts'
 import type { GangPace } from '../market/slow-member.ts'
 import type { PeerId, ProgramReport } from '../messages/messages.ts'
-import { type Gang, gangOf, type Job } from './job.ts'
+import { type Gang, gangOf, type Job, termOf } from './job.ts'
 import { elapsedMs } from './phases.ts'
 import type { MemberPace } from './state.ts'
 import type { Transition } from './transition.ts'
@@ -100,7 +100,7 @@ function paceFrom(
   const stepMs = (last.elapsedMs - first.elapsedMs) / (last.step - first.step)
   const leftMs = steps > 0 ? (steps - last.step) * stepMs : expectedLeftMs(transition, job)
   const startMs = (gang.startedAt ?? gang.committedAt) - gang.committedAt
-  const termLeftMs = job.spec.needs.termMs - elapsedMs(transition.state, job.job, transition.at.monoMs)
+  const termLeftMs = termOf(job) - elapsedMs(transition.state, job.job, transition.at.monoMs)
   // After a restart of this node, the first report that it has seen is not the program's first.
   const loadMs = Math.min(first.elapsedMs, gang.firstStepMs ?? Infinity)
   const restartMs = (gang.terms.graceMs ?? GRACE_MS) + startMs + loadMs

@@ -789,7 +789,7 @@ export interface JobState {
         memoryMib: number
       }
     | undefined
-  /** the time limit of each attempt; absent if it was not recorded */
+  /** the time limit of the latest attempt; absent if it was not recorded */
   maxTimeMs?: number | undefined
   dryRun?: true | undefined
   /** the planned, granted or leased providers, whichever is the latest */

@@ -11,7 +11,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
-import { endKey, gangOf, type Job } from '../../../protocol/requester/job.ts'
+import { endKey, gangOf, type Job, termOf } from '../../../protocol/requester/job.ts'
 import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { isLeadRemoved, lastStarted } from '../../../protocol/requester/losses.ts'
@@ -64,7 +64,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...omitUndefined({ maxNodes: job.spec.needs.maxNodes, totalGpus }),
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
-    maxTimeMs: job.spec.needs.termMs,
+    maxTimeMs: termOf(job),
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...omitUndefined({

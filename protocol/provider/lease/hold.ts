@@ -3,7 +3,7 @@
  * lease. The LeaseGrant is sent before anything is prepared.
  */
 import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
-import type { ProviderSettings } from '../../provider-settings.ts'
+import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { minorVersion, NO_RAY, versionsFor } from '../../fit/versions.ts'
 import {
   type LeaseGrant,
@@ -184,6 +184,7 @@ function grantHold(
   const grantedUnitIds = new Set(units.map(({ unit }) => unit))
   const epoch = nextEpoch(transition)
   const lease = leaseKey(job, attempt)
+  const maxTermMs = maxTermOf(settings, from)
   const grant: LeaseGrant = {
     type: 'leaseGrant',
     job,
@@ -199,6 +200,7 @@ function grantHold(
     ...(channel && { payee: { receiver: channel.receiver, authorizer: channel.authorizer } }),
     ...(voucher && { voucher }),
     ...absenceFor(transition, from),
+    ...(maxTermMs < needs.termMs && { maxTermMs }),
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
   const holdFields = { lease, epoch, job, attempt, requester: from, name, trace, grant }

@@ -16,14 +16,15 @@ function longestTermMs({ state: { live } }: Transition, { requester }: LeaseRow)
   return live.settings === undefined ? Infinity : maxTermOf(live.settings, requester)
 }
 
+function termOf({ termNumber, commit, needs }: LeaseRow): number {
+  return termNumber === undefined ? Math.min(commit?.terms.termMs ?? Infinity, needs.termMs) : needs.termMs
+}
+
 /** Sets the timer that ends a started lease. */
 export function startTermTimer(transition: Transition, lease: string): void {
   const row = transition.row(lease)
-  if (row?.commit === undefined || row.startedMono === undefined) return
-  // The provider's `maxTermMs` caps jobs that declare no duration.
-  const maxTermMs = longestTermMs(transition, row)
-  const committedMs = row.termNumber === undefined ? row.commit.terms.termMs : Infinity
-  const endMono = row.startedMono + Math.min(committedMs, row.needs.termMs, maxTermMs)
+  if (row?.startedMono === undefined) return
+  const endMono = row.startedMono + Math.min(termOf(row), longestTermMs(transition, row))
   transition.setTimer(timerKey('phase', lease), Math.max(1, endMono - transition.at.monoMs))
 }
 
@@ -38,11 +39,11 @@ export function onTermAsk(transition: Transition, row: LeaseRow, { from, body }:
   const answer = { type: 'termAnswer', job, attempt, epoch, number } as const
   if (number === termNumber) return transition.send(from, answer)
   const change: TermChange = { type: 'provider/termChanged', lease, epoch, number, termMs }
-  const limit = termMs > row.needs.termMs ? exceededLimit(transition, row, change) : undefined
+  const limit = termMs > termOf(row) ? exceededLimit(transition, row, change) : undefined
   if (limit !== undefined) return transition.send(from, { ...answer, limit })
   transition.record(change)
   // An unchanged term keeps its timer, even if the owner has lowered her limit since the start.
-  if (termMs !== row.needs.termMs) startTermTimer(transition, lease)
+  if (termMs !== termOf(row)) startTermTimer(transition, lease)
   transition.emit('lease:term-changed', row, { termMs })
   transition.send(from, answer)
 }

@@ -199,6 +199,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
     terms: {
       ...terms,
+      termMs: Math.min(terms.termMs, ...bodies.map(({ maxTermMs }) => maxTermMs || Infinity)),
       ...advanceFor(job, bodies),
       ...outageTerms(job, members.length)
     },

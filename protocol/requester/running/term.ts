@@ -3,7 +3,7 @@
  * asked to return to the earlier term.
  */
 import type { JobId, Signed, TermAnswer } from '../../messages/messages.ts'
-import { type Gang, type GangMember, gangOf, type Job, memberOf } from '../job.ts'
+import { type Gang, type GangMember, gangOf, type Job, memberOf, termOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isPaid } from '../payment/accounts.ts'
 import type { JobLive } from '../state.ts'
@@ -19,7 +19,7 @@ export function termObstacle(job: Job, termMs: number): TermObstacle | undefined
   if (job.stopAsked || job.finish !== undefined || job.result !== undefined) return 'ending'
   if (job.state !== JobState.running || gang === undefined) return 'not-started'
   if (gang.members.some(isPaid)) return 'paid'
-  return termMs > job.spec.needs.termMs ? undefined : 'not-longer'
+  return termMs > termOf(job) ? undefined : 'not-longer'
 }
 
 export function extendTerm(transition: Transition, id: JobId, termMs: number): void {
@@ -67,7 +67,7 @@ function settleTerm(transition: Transition, job: Job, gang: Gang, termMs: number
   const longestMs = Math.min(gang.terms.termMs, Math.max(termMs, usedMs))
   transition.record({ type: 'requester/termSettled', job: job.job, attempt: job.attempt, termMs, longestMs })
   transition.startPhaseTimer(job.job)
-  if (termMs > job.spec.needs.termMs) transition.emit(job, 'job:term-extended', { termMs })
+  if (termMs > termOf(job)) transition.emit(job, 'job:term-extended', { termMs })
 }
 
 export function onTermAnswer(transition: Transition, { from, body }: Signed<TermAnswer>): void {
@@ -77,12 +77,12 @@ export function onTermAnswer(transition: Transition, { from, body }: Signed<Term
   if (job?.state !== JobState.running || job.attempt !== body.attempt || member?.epoch !== body.epoch) return
   const { number, epoch, limit } = body
   if (gang?.termAsk?.number !== number) return
-  const isRaise = gang.termAsk.termMs > job.spec.needs.termMs
+  const isRaise = gang.termAsk.termMs > termOf(job)
   if (limit !== undefined && isRaise) {
     const termRefusal = { peer: from, by: limit.by, longestMs: limit.longestMs + (member.addedMs ?? 0) }
     transition.updateLive(job.job, { termRefusal })
     transition.emit(job, 'job:term-refused', termRefusal)
-    return askForTerm(transition, job, job.spec.needs.termMs)
+    return askForTerm(transition, job, termOf(job))
   }
   const termAnswers = { ...transition.live(job.job).termAnswers, [from]: { epoch, number } }
   transition.updateLive(job.job, { termAnswers })

@@ -1,6 +1,6 @@
 /** Decides whether a running Ray job needs another worker, and who may be it (README, section 9.7). */
 import type { PeerId, Heartbeat, Signed, Bid } from '../../messages/messages.ts'
-import { endKey, type Gang, hasJoined, type Job, memberOf } from '../job.ts'
+import { endKey, type Gang, hasJoined, type Job, memberOf, termOf } from '../job.ts'
 import { isPaid, costOfMs } from '../payment/accounts.ts'
 import type { Transition } from '../transition.ts'
 import type { Amendable } from './amendment.ts'
@@ -44,7 +44,7 @@ export function mayRejoin(job: Job, gang: Gang, peer: PeerId): boolean {
 /** How much longer the attempt can run. The margin admits a provider whose hours end with the lead's. */
 export function remainingTermMs(transition: Transition, job: Job, { elapsedMs }: Gang): number {
   const { leadEndsInMs = Infinity } = transition.live(job.job)
-  return Math.max(1, Math.min(job.spec.needs.termMs - Math.max(1, elapsedMs), leadEndsInMs - LOST_MS))
+  return Math.max(1, Math.min(termOf(job) - Math.max(1, elapsedMs), leadEndsInMs - LOST_MS))
 }
 
 /** Tells the user, once, that the job does not add a provider that it could not keep to the end. */

@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava'
 import { jobIdOf } from '../../job-id.ts'
+import { DEFAULT_TERM_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { hash } from '../_seeds.ts'
 import { simulate } from '../run.ts'
@@ -35,6 +36,13 @@ for (const role of ['lead', 'worker'] as const)
     t.is(Math.round((refused.timeOf('job:finishing') - refused.timeOf('job:started')) / 10), 20)
     t.is(runLongJob(t, { needs, settings, faults: [extension(100, 500), extension(110, 450)] }).cause, 'succeeded')
   })
+
+test('a job with the default limit gets that of its provider, and more only if the provider allows it', (t) => {
+  const settings = () => ({ maxTermMs: 3_600_000 })
+  const run = runLongJob(t, { needs: { termMs: DEFAULT_TERM_MS }, settings, faults: [extension(100, 7_200)] })
+  t.is(run.peersOf('job:term-refused').length, 1)
+  t.deepEqual(run.peersOf('job:term-extended'), [])
+})
 
 test('the request survives an outage and a crash of the requester', (t) => {
   const crash: FaultPlan = { type: 'crash', atMs: 105_000, peer: 'r', downMs: 20_000 }

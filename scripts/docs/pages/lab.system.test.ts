@@ -39,7 +39,7 @@ page('docs/start/share-a-lab.md', {
         (await at('laptop').type('swarm providers')).output.match(/ 2\/2 /g)?.length === 2 || undefined
       await until('the laptop to find both workstations', findsBoth, TIMEOUT_MS)
     },
-    'provider history': ({ stage, at, printed }) =>
+    'network usage': ({ stage, at, printed }) =>
       stage.waitForReceipts(at().node, /\bj-[0-9a-f]{16}/.exec(printed)?.[0] ?? '', 1)
   }
 })

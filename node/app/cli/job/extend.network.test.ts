@@ -17,13 +17,13 @@ test.serial('a running job gets more time, up to the limit of its provider', asy
   const options = { version: swarmVersion(), explain: async () => [], shutdown: async () => {}, onFault: t.log }
   t.teardown((await serveApi(anna, { ...options, socket: socketPath(dataDir) })).close)
   const run = async (line: string) => await swarm(line.split(' '), { cwd: dataDir, env })
-  const submit = async (): Promise<string> => {
-    const more = { needs: { ...needs, nodes: 1, termMs: HOUR_MS }, waitMs: 120_000 }
+  const submit = async (termMs: number): Promise<string> => {
+    const more = { needs: { ...needs, nodes: 1, termMs }, waitMs: 120_000 }
     return (await anna.submit(await network.submission(undefined, more))).job
   }
-  const job = await submit()
+  const job = await submit(HOUR_MS)
   await anna.wait(job, { until: 'running' })
-  const queued = await submit()
+  const queued = await submit(24 * HOUR_MS)
 
   t.regex((await run(`job extend ${job} --max-time 2h`)).stderr, /may run for 2 h.*, until \d{4}-/)
   t.regex((await run(`job show ${job}`)).stdout, /time limit:? +2 h/)
@@ -34,7 +34,7 @@ test.serial('a running job gets more time, up to the limit of its provider', asy
     [`${job} --max-time 1h`, /can only be raised/],
     [`${job} --wait 1h`, /use --max-time/],
     [job, /either --max-time or --wait/],
-    [`${queued} --max-time 2h`, /not running yet/]
+    [`${queued} --max-time 2d`, /not running yet/]
   ]
   for (const [words, expected] of refusals) {
     const { code, stderr } = await run(`job extend ${words}`)
@@ -46,6 +46,6 @@ test.serial('a running job gets more time, up to the limit of its provider', asy
 
   gate.resolve(0)
   t.is((await anna.wait(job)).outcome?.cause, 'succeeded')
-  await anna.wait(queued)
+  t.is((await anna.wait(queued)).maxTimeMs, 3 * HOUR_MS, 'the provider shortens the default limit')
   t.regex((await run(`job extend ${job} --max-time 4h`)).stderr, /already ended/)
 })

@@ -2,7 +2,7 @@
 import { hasSlurmSignal } from '../../../../protocol/fit/features.ts'
 import type { JobId, TermLimit } from '../../../../protocol/messages/messages.ts'
 import { nameOf } from '../../../../protocol/requester/attempt.ts'
-import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
+import { gangOf, type Job, termOf } from '../../../../protocol/requester/job.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { termObstacle, type TermObstacle, unansweredMembers } from '../../../../protocol/requester/running/term.ts'
 import { liveOf, type RequesterState } from '../../../../protocol/requester/state.ts'
@@ -38,7 +38,7 @@ export async function extendWait({ interpreter }: NodeParts, id: JobId, waitMs: 
 /** Resolves once all members have agreed. A job that has this limit already stays as it is. */
 export async function extendTerm({ interpreter, waiters }: NodeParts, id: JobId, termMs: number): Promise<void> {
   const job = unendedJob(interpreter.state.requester, id, `--max-time ${formatDuration(termMs)}`)
-  if (job.spec.needs.termMs === termMs) return
+  if (termOf(job) === termMs) return
   const obstacle = termObstacle(job, termMs)
   if (obstacle !== undefined) throw notExtended(job, obstacleText(job, obstacle, termMs))
   if (hasSlurmSignal(job.spec.command))
@@ -64,7 +64,7 @@ function unendedJob({ jobs }: RequesterState, id: JobId, flag: string): Job {
 /** Throws if a member has refused, or the attempt is over. */
 function isExtended(state: RequesterState, asked: Job, termMs: number): boolean {
   const job = state.jobs[asked.job] ?? asked
-  if (job.spec.needs.termMs >= termMs) return true
+  if (termOf(job) >= termMs) return true
   const { termRefusal } = liveOf(state, job.job)
   if (termRefusal !== undefined) throw notExtended(job, refusalText(job, termRefusal))
   if (job.state === JobState.running && job.attempt === asked.attempt) return false
@@ -74,7 +74,7 @@ function isExtended(state: RequesterState, asked: Job, termMs: number): boolean 
 function refusalText(job: Job, { peer, by, longestMs }: TermLimit & { peer: string }): string {
   const cause = `${nameOf(job, peer)} ${TERM_LIMITS[by] ?? 'refuses'}`
   const possibleMs = Math.floor(longestMs / MINUTE_MS) * MINUTE_MS
-  return possibleMs > job.spec.needs.termMs
+  return possibleMs > termOf(job)
     ? `${cause}; the most that it gives: swarm job extend ${job.job} --max-time ${formatDuration(possibleMs)}`
     : `${cause}; let the program save its work before then`
 }
@@ -96,8 +96,8 @@ function runAgain({ job }: Job, termMs: number): string {
   return `to run it again with more time: swarm job again ${job} --max-time ${formatDuration(termMs)}`
 }
 
-function notExtended({ job, spec }: Job, reason: string): NodeError {
-  const message = `job ${job} keeps its time limit of ${formatDuration(spec.needs.termMs)}: ${reason}`
+function notExtended(job: Job, reason: string): NodeError {
+  const message = `job ${job.job} keeps its time limit of ${formatDuration(termOf(job))}: ${reason}`
   return new NodeError(NodeErrorCode.notExtended, message)
 }
 

@@ -296,7 +296,7 @@ export class Replica {
     if (this.#progress.note(this.#state, node.job(job), () => node.jobs()) || isNew) onChange()
   }
 
-  #onRunning({ members, startedAt = Date.now() }: JobView): void {
+  #onRunning({ members, startedAt = Date.now(), maxTimeMs }: JobView): void {
     this.#isPlaced = true
     this.#busySince = undefined
     this.#providers = members.map(({ name }) => name)
@@ -305,7 +305,7 @@ export class Replica {
     this.#options.onChange()
     // `#checkHealth` never rejects, and the loop ends with the job.
     void this.#runHealthChecks()
-    void this.#scheduleExpiry(startedAt)
+    void this.#scheduleExpiry(startedAt, maxTimeMs ?? this.#options.plan.job.needs.termMs)
   }
 
   /** Until the program runs, polls whether the job is waiting for a provider, and the progress of its preparation. */
@@ -325,9 +325,8 @@ export class Replica {
     }
   }
 
-  async #scheduleExpiry(startedAt: number): Promise<void> {
-    const { loadMs, job } = this.#options.plan
-    const { termMs } = job.needs
+  async #scheduleExpiry(startedAt: number, termMs: number): Promise<void> {
+    const { loadMs } = this.#options.plan
     const expiresAt = startedAt + termMs - Math.min(loadMs, termMs / 4)
     const { signal } = this.#ended
     try {
