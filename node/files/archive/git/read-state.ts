@@ -67,7 +67,9 @@ export async function readGitState(
 
 async function readIgnored(reader: GitReader): Promise<string[]> {
   const paths = await reader.records(['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'])
-  return paths.map((path) => path.replace(/\/$/, ''))
+  // Git also lists a directory that no rule names if all its files are ignored, and then lists those right after it.
+  const isParent = (path: string, at: number): boolean => path.endsWith('/') && paths[at + 1]?.startsWith(path) === true
+  return paths.filter((path, at) => !isParent(path, at)).map((path) => path.replace(/\/$/, ''))
 }
 
 async function readWithoutHistory(reader: GitReader, commit: string | undefined): Promise<SentObjects> {
