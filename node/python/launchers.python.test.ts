@@ -320,37 +320,44 @@ test('the advice for wrong ranks depends on how the training was started', async
 })
 
 /** A stand-in for torch that records the backend of each barrier. */
-const BARRIERS = `class Group:
+const BARRIERS = `import torch
+from types import SimpleNamespace
+class Group:
     def __init__(self, config): self.config, self.collectives, self.bound_device_id = config, 0, None
     def _get_sequence_number_for_group(self): return self.collectives
+    def _get_backend(self, device): return SimpleNamespace(options=SimpleNamespace(_timeout={'cuda': 90}[device]))
 class GroupMember: WORLD = Group("cuda:nccl")
 used, created = [], []
 def init_process_group(): pass
 def get_backend_config(group): return group.config
-def new_group(backend, timeout): return created.append(backend) or Group(backend)
+def new_group(backend, timeout): return created.append(timeout) or Group(backend)
 def barrier(group=None, async_op=False, device_ids=None): used.append((group or GroupMember.WORLD).config)`
 
-for (const [title, gpus, program, expected] of [
+for (const [title, gpus, program, expected, command = 'train.py'] of [
   ['barriers before the first collective avoid the GPUs', '3,2', 'barrier(); barrier(world)', ['gloo', 'gloo']],
   ['a later barrier uses the chosen GPU', '3,2', 'barrier(); world.collectives += 1; barrier()', ['gloo', 'cuda:nccl']],
-  ['a barrier with a device is left alone', '3,2', 'barrier(device_ids=[1])', ['cuda:nccl']],
+  ['a rank that names its device waits with the others', '3,2', 'barrier(device_ids=[1])', ['gloo']],
   ['a group with a device is left alone', '3,2', 'world.bound_device_id = 1; barrier()', ['cuda:nccl']],
   ['a barrier of some ranks is left alone', '3,2', 'barrier(Group("cuda:nccl"))', ['cuda:nccl']],
+  ['a wrong pick on a later member counts on this one too', '4,1,2', 'barrier()', ['gloo']],
+  ['members with 4 and 2 GPUs are left alone', '4,2', 'barrier()', ['cuda:nccl']],
+  ['members with 4, 1 and 1 GPUs are left alone', '4,1,1', 'barrier()', ['cuda:nccl']],
+  ['a dynamic rendezvous may put 2 GPUs before 4', '4,2', 'barrier()', ['gloo'], 'torchrun --rdzv-backend c10d'],
   ['equal members are left alone', '2,2', 'barrier()', ['cuda:nccl']]
 ] as const)
   test(`with a total, ${title}`, async (t) => {
     const files = {
-      'torch/__init__.py': '',
+      'torch/__init__.py': 'device = str',
       'torch/distributed/__init__.py': 'from .distributed_c10d import *',
       'torch/distributed/distributed_c10d.py': BARRIERS,
-      'train.py': `import json
+      [command.split(' ')[0]!]: `import json
 from torch.distributed import *
 world = GroupMember.WORLD
 ${program}
-assert len(created) <= 1
+assert created in ([], [90])
 print(json.dumps(used))`
     }
-    t.deepEqual((await launch('train.py', { env: { SWARM_NODE_GPUS: gpus }, files })).argv, [...expected])
+    t.deepEqual((await launch(command, { env: { SWARM_NODE_GPUS: gpus }, files })).argv, [...expected])
   })
 
 /** Resolves with the GPUs of the workers of a stand-in for DeepSpeed, which uses its accelerator as 0.20 does. */

@@ -60,8 +60,7 @@ def install_for_launchers() -> None:
     if is_joint and "SWARM_NODE_GPUS" in os.environ:
         require("torch.distributed.distributed_c10d", lazy("_swarm_ray.total", "check_process_group"))
         require("torch.utils.data.distributed", lazy("_swarm_ray.total", "check_sampler"))
-        if len(set(os.environ["SWARM_NODE_GPUS"].split(","))) > 1:
-            require("torch.distributed.distributed_c10d", lazy("_swarm_ray.first_barrier", "install"))
+        require("torch.distributed.distributed_c10d", lazy("_swarm_ray.first_barrier", "install"))
 
 
 def _replace_init(ray: "Any") -> None:

@@ -18,6 +18,8 @@ _PLACE = ("NODE_RANK", "MASTER_ADDR", "MASTER_PORT")
 _THIS_MACHINE = ("localhost", "127.", "[::1]")
 # Set to MASTER_PORT once this process or a parent of it has joined a process group there.
 _USED_PORT = "SWARM_USED_MASTER_PORT"
+# Set if a dynamic rendezvous numbers the members in its own order.
+ANY_ORDER = "SWARM_ANY_MEMBER_ORDER"
 
 
 def prepare(argv):
@@ -106,6 +108,8 @@ def _prepare(argv, name):
         return
     _avoid_used_port()
     given = _given(argv[first:])
+    if given.get("rdzv_backend", os.environ.get("PET_RDZV_BACKEND", "static")) != "static":
+        os.environ[ANY_ORDER] = "1"
     flags = launcher(given, nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
     if launcher is _accelerate and total.counts() and "num_processes" in given:
         _remove_process_count(argv)
