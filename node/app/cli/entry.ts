@@ -3,6 +3,7 @@
  * are loaded from that copy.
  */
 import type { Command } from 'commander'
+import { applyTimeZone } from '../submit/time-zone.ts'
 import { execute } from '../command/command.ts'
 import { expandSynonym } from '../command/guesses.ts'
 import { exitOnClosedPipe } from '../terminal/output.ts'
@@ -10,6 +11,8 @@ import { exitOnClosedPipe } from '../terminal/output.ts'
 /** @param isStartCommand whether the command is `start`, which keeps running when its output pipe closes */
 export async function runCommand(rawArgv: string[], isStartCommand: boolean): Promise<void> {
   exitOnClosedPipe(isStartCommand)
+  // A node follows the zone by itself, and needs the user's own value for that.
+  if (!isStartCommand && process.env['TZ'] !== undefined) applyTimeZone(process.env['TZ'])
   const isRestart = isStartCommand && (await import('../daemon/again.ts')).isRestartedProcess(process.env)
   const argv = isRestart ? await restartArguments(rawArgv) : expandSynonym(rawArgv)
   process.exitCode = await execute(await programFor(argv, isStartCommand), argv)

@@ -46,8 +46,8 @@ export async function runDaemon(
   { socket, stderr, deputyHost, confinementProblem, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
-  followTimeZone()
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
+  followTimeZone((text) => err.line(`warning: ${text}`))
   const startupSignalHandlers = exitOnStopSignal()
   const loginRelayWatcher =
     config.loginRelay === undefined

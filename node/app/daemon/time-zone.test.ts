@@ -15,7 +15,7 @@ async function hoursWith(TZ: string, change = ''): Promise<string> {
     import { mock } from 'node:test'
     import { followTimeZone } from ${JSON.stringify(new URL('time-zone.ts', import.meta.url).href)}
     mock.timers.enable({ apis: ['setInterval'] })
-    followTimeZone()
+    followTimeZone(() => console.log('warned'))
     ${change}
     mock.timers.tick(60_000)
     console.log([0, 6].map((month) => new Date(Date.UTC(2027, month, 1, 12)).getHours()).join())`
@@ -28,8 +28,12 @@ withZones('a TZ that names a file or a rule keeps summer time [needs tzdata]', a
   const copy = join(await scratch(t), 'localtime')
   copyFileSync(`${ZONES}/Europe/Berlin`, copy)
   t.is(await hoursWith('<+03>-3'), '15,15')
-  for (const zone of ['Europe/Berlin', copy, `:${ZONES}/Europe/Berlin`, 'CET-1CEST,M3.5.0,M10.5.0/3'])
+  for (const zone of ['Europe/Berlin', copy, `:${ZONES}/Europe/Berlin`, 'CET-1CEST,M3.5.0/2,M10.5.0/3'])
     t.is(await hoursWith(zone), '13,14', zone)
+})
+
+withZones('a rule that no zone has is reported once [needs tzdata]', async (t) => {
+  t.regex(await hoursWith('AAA-1BBB,M2.1.0,M8.1.0'), /^warned\n\d+,\d+$/)
 })
 
 withZones('the node follows a change of the zone [needs tzdata]', async (t) => {
