@@ -154,7 +154,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     quote: overrides.quote,
     onJoined: ({ peer, name }) => base.events.emit({ event: 'token:joined', peer, name })
   })
-  const ownTokens = new OwnTokens(join(base.config.dataDir, 'tokens.json'), onPeopleChange)
+  const ownTokens = new OwnTokens(join(base.config.dataDir, 'tokens.json'), onPeopleChange, now)
   const attestation = new Attestation({
     dataDir: base.config.dataDir,
     network: base.config.network,

@@ -31,7 +31,10 @@ export function uncountedLines({ missing, departedTokenMachines }: NetworkUsage)
     ([reason, machines]) => `not counted, ${MISSING_TEXTS[reason]}: ${machines.map(ownedMachineText).join(', ')}`
   )
   if (departedTokenMachines === 0) return lines
-  return [...lines, `not counted: ${count(departedTokenMachines, 'machine')} that once used a join token and left`]
+  return [
+    ...lines,
+    `not counted: ${count(departedTokenMachines, 'machine')} that used a join token in this period and left`
+  ]
 }
 
 export function noUsageText({ onlyOf }: NetworkUsage, month: string): string {

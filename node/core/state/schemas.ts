@@ -30,7 +30,8 @@ export const SCHEMAS = {
     z.object({
       tokens: tokens(),
       attestedTokens: tokens({ attested: z.literal(true) }).optional(),
-      revoked: strings().optional()
+      revoked: strings().optional(),
+      stays: list({ peer: z.string(), joinedAt: z.number() }).optional()
     }),
   guests: () =>
     z.object({

@@ -14,7 +14,8 @@ test('a token of 0.8.0 for attested machines stays valid and still requires atte
   writeFileSync(file, JSON.stringify({ ...stored, revoked: ['peer'] }))
   await convertTokens({ dataDir })
   await convertTokens({ dataDir })
-  const { view, revoked } = new OwnTokens(file, () => {})
+  const own = new OwnTokens(file, () => {}, Date.now)
+  const { view, revoked } = own
   t.deepEqual(
     view.map(({ id, attested }) => ({ id, attested })),
     [
@@ -23,4 +24,6 @@ test('a token of 0.8.0 for attested machines stays valid and still requires atte
     ]
   )
   t.deepEqual(revoked, ['peer'])
+  t.is(own.departedIn({ fromAt: 0, toAt: 10 }), 1)
+  t.is(own.departedIn({ fromAt: Date.now() + 1000, toAt: Infinity }), 0)
 })

@@ -30,24 +30,36 @@ interface StoredToken extends TokenView {
   absent?: PeerId[]
 }
 
+/** The time for which a machine belonged to a token. */
+interface Stay {
+  peer: PeerId
+  joinedAt: number
+  leftAt?: number
+}
+
 interface Stored {
   tokens: StoredToken[]
   revoked?: PeerId[]
+  stays?: Stay[]
 }
 
 export class OwnTokens {
   readonly #file: string
   readonly #onChange: () => void
+  readonly #now: () => number
   #tokens: StoredToken[]
   #revoked: PeerId[]
+  #stays: Stay[]
 
   /** @throws PeopleError damaged */
-  constructor(file: string, onChange: () => void) {
+  constructor(file: string, onChange: () => void, now: () => number) {
     this.#file = file
     this.#onChange = onChange
-    const { tokens, revoked = [] } = readState<Stored>(file, 'tokens.json') ?? { tokens: [] }
+    this.#now = now
+    const { tokens, revoked = [], stays = [] } = readState<Stored>(file, 'tokens.json') ?? { tokens: [] }
     this.#tokens = tokens
     this.#revoked = revoked
+    this.#stays = stays
   }
 
   get view(): TokenView[] {
@@ -64,9 +76,10 @@ export class OwnTokens {
     return this.#tokens.flatMap(({ id, mine, machines }) => machines.map((one) => ({ ...one, token: id, mine })))
   }
 
-  /** How many machines have joined and are gone, by themselves or through a revocation. */
-  get departed(): number {
-    return this.#tokens.reduce((sum, { absent = [] }) => sum + absent.length, this.#revoked.length)
+  /** How many machines were there in this period and are gone, by themselves or through a revocation. */
+  departedIn({ fromAt, toAt }: { fromAt: number; toAt: number }): number {
+    return this.#stays.filter(({ joinedAt, leftAt }) => leftAt !== undefined && leftAt > fromAt && joinedAt < toAt)
+      .length
   }
 
   find(id: string): StoredToken | undefined {
@@ -127,8 +140,20 @@ export class OwnTokens {
     )
   }
 
+  /** A machine that returns brings its history back, so its stay goes on. */
+  #staysWith(tokens: readonly StoredToken[]): Stay[] {
+    const nowAt = this.#now()
+    const present = new Set(tokens.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
+    const joinedAt = new Map(this.#stays.map((stay) => [stay.peer, stay.joinedAt]))
+    const ended = this.#stays.filter(({ peer }) => !present.has(peer)).map((stay) => ({ leftAt: nowAt, ...stay }))
+    const open = [...present].map((peer) => ({ peer, joinedAt: joinedAt.get(peer) ?? nowAt }))
+    return [...ended.slice(-MAX_REMEMBERED), ...open]
+  }
+
   #save(tokens: StoredToken[], revoked: PeerId[] = this.#revoked): void {
-    writeState(this.#file, { tokens, revoked } satisfies Stored)
+    const stays = this.#staysWith(tokens)
+    writeState(this.#file, { tokens, revoked, stays } satisfies Stored)
+    this.#stays = stays
     this.#tokens = tokens
     this.#revoked = revoked
     this.#onChange()

@@ -94,7 +94,7 @@ test('a revoked machine gets no job as a stranger, until it has a new token or i
   await stop('absent')
   await owner.tokens.revoke(token.token)
   await stop('present')
-  t.deepEqual(new OwnTokens(dir('owner/tokens.json'), () => {}).revoked, peers, 'it holds after a restart')
+  t.deepEqual(new OwnTokens(dir('owner/tokens.json'), () => {}, Date.now).revoked, peers, 'it holds after a restart')
 
   rmSync(dir('absent/owner.json'))
   const stranger = await network.start('absent', 'provider')

@@ -16,7 +16,7 @@ function reporterOf(lease: Partial<HostedJob>): UsageReporter {
     managed: { id: 'ID', roll },
     guests: { projectOf: (peer: string) => (peer === 'deputy' ? { owner: 'gone' } : undefined) },
     hosted: { slices: () => [[{ gpus: ['a100', 'a100'], ...hosted }]] },
-    ownTokens: { machines: [], departed: 0 },
+    ownTokens: { machines: [], departedIn: () => 0 },
     isOwnOrFriend: () => false,
     name: () => 'tower',
     stateOf: () => ({ provider: { table: { leases: {} } } }),

@@ -20,7 +20,7 @@ export interface UsageReporterOptions {
   managed: Pick<ManagedNetwork, 'id' | 'roll'>
   guests: Pick<Guests, 'projectOf'>
   hosted: Pick<HostedJobs, 'slices'>
-  ownTokens: Pick<OwnTokens, 'machines' | 'departed'>
+  ownTokens: Pick<OwnTokens, 'machines' | 'departedIn'>
   isBanned: (peer: PeerId) => boolean
   isOwnOrFriend: (peer: PeerId) => boolean
   name: () => string
@@ -63,7 +63,7 @@ export class UsageReporter {
       hasEverybody,
       people: people.filter(({ person }) => hasEverybody || person === asker?.name),
       tokenMachines: tokenMachines.map((machine) => ({ peer: machine.peer, name: machine.name })),
-      departedTokenMachines: maySeeTokens ? ownTokens.departed : 0
+      departedTokenMachines: maySeeTokens ? ownTokens.departedIn(period) : 0
     }
   }
 

@@ -47,7 +47,9 @@ export const NetworkUsageSchema = z.object({
       })
     )
     .describe('the machines whose use is not counted'),
-  departedTokenMachines: Count.describe('machines that once used a join token, and have left with their histories')
+  departedTokenMachines: Count.describe(
+    'machines that used a join token in the period, and have left with their histories'
+  )
 })
 
 export type Period = z.infer<typeof PeriodSchema>
