@@ -5,7 +5,7 @@ import { plain, shellWord } from '../format/text.ts'
 import { isYamlFile } from '../submit/after-file.ts'
 import type { RunFileFlags } from '../submit/job/flags.ts'
 import { refuseUnset } from '../submit/job/unset.ts'
-import { notConvertible, taskOf, toolOf } from '../submit/task-files/detect.ts'
+import { hasSteps, notConvertible, taskOf, toolOf } from '../submit/task-files/detect.ts'
 import { warn } from '../terminal/output.ts'
 
 export async function runProgramOrSteps(invocation: Invocation<RunFileFlags>): Promise<number> {
@@ -23,7 +23,6 @@ export async function runProgramOrSteps(invocation: Invocation<RunFileFlags>): P
       `this batch script runs as an ordinary program; for #SBATCH and srun to work, use: swarm run sbatch ${shellWord(plain(script))}`
     )
   if (isYamlFile(first)) {
-    const { hasSteps } = await import('../submit/pipeline/steps-file.ts')
     if (hasSteps(resolveShippedPath(first))) return await (await import('./step-runs/run.ts')).runSteps(invocation)
   } else refuseUnset(invocation.flags)
   return await (await import('./run/run.ts')).run(invocation)

@@ -1,5 +1,4 @@
 /** Reads pipeline files into a request for the node. */
-import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
 import type * as z from 'zod'
@@ -24,12 +23,6 @@ import { refuseRange } from '../job/needs.ts'
 
 /** The body of the request that starts a pipeline. */
 export type StepsBody = z.input<typeof StepsSubmitSchema>
-
-/** Whether a file is a pipeline rather than a single job. A pipe can be read only once, so it counts as a job. */
-export function hasSteps(file: string): boolean {
-  if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return false
-  return /^(steps|'steps'|"steps")\s*:/m.test(readGivenText(file))
-}
 
 /**
  * Reads and checks a pipeline file. Paths in it are relative to its folder.

@@ -1,6 +1,8 @@
-/** Recognizes the task files of other tools by their content. */
+/** Recognizes pipeline files and the task files of other tools by their content. */
 import { existsSync, statSync } from 'node:fs'
+import { isMap, parseAllDocuments, type YAMLMap } from 'yaml'
 import { peekText } from '../../../core/disk/text-file.ts'
+import { pastedLines } from '../../../core/text/pasted.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -9,7 +11,7 @@ import { isYamlFile } from '../after-file.ts'
 export type Tool = 'SkyPilot' | 'dstack' | 'Slurm'
 
 const MAX_BYTES = 1 << 20
-const SWARM_FILE_KEYS = 'command|steps'
+const SWARM_FILE_KEYS = ['command', 'steps']
 
 /** Returns the tool that a task file is written for. Undefined for other files, such as job files and programs. */
 export function toolOf(file: string): Tool | undefined {
@@ -19,8 +21,8 @@ export function toolOf(file: string): Tool | undefined {
     return hasSlurmExtension || /^#SBATCH\s/m.test(text) ? 'Slurm' : undefined
   }
   if (hasKey(text, SWARM_FILE_KEYS)) return undefined
-  if (hasKey(text, 'type')) return 'dstack'
-  return hasKey(text, 'run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
+  if (hasKey(text, ['type'])) return 'dstack'
+  return hasKey(text, ['run', 'resources', 'num_nodes', 'file_mounts']) ? 'SkyPilot' : undefined
 }
 
 /**
@@ -58,8 +60,15 @@ export function notConvertible(file: string): UsageError {
   return new UsageError(`${name} has neither SkyPilot's run field nor dstack's type field`, hint)
 }
 
-function hasKey(text: string, keys: string): boolean {
-  return new RegExp(`^["']?(${keys})["']?\\s*:`, 'm').test(text)
+/** Whether a file is a pipeline rather than a single job. A pipe counts as a job. */
+export function hasSteps(file: string): boolean {
+  return hasKey(peek(file), ['steps'])
+}
+
+/** Looks at the top level of each document. The parser gets past mistakes, which the next reader reports. */
+function hasKey(text: string, keys: readonly string[]): boolean {
+  const documents = parseAllDocuments(pastedLines(text))
+  return documents.some(({ contents }) => isMap(contents) && keys.some((key) => (contents as YAMLMap).has(key)))
 }
 
 /**
