@@ -65,13 +65,13 @@ export async function logInToBuckets(invocation: Invocation<unknown>): Promise<v
 }
 
 /** Fails while a host may still have logins, as `swarm data forget` does for datasets. */
-export async function logOutOfBuckets(invocation: Invocation<unknown>): Promise<number> {
+export async function logOut(invocation: Invocation<unknown>): Promise<number> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const answer = await responseJson(client.data.buckets.login.$delete())
   const { deputyHosts = [] } = answer
   if (output.json) printJson(output, answer)
-  else output.err.line('the node has deleted the keys of all buckets')
+  else output.err.line('the node has deleted all stored logins')
   for (const { name, isConfirmed } of deputyHosts) {
     const host = plain(name)
     if (!isConfirmed)

@@ -320,10 +320,7 @@ function addDataCommands(program: Command): void {
   add('login', "give the node this shell's AWS settings, to renew the keys of running jobs")
     .runs(load, 'logInToBuckets')
     .argument('<url...>', 's3://BUCKET/PREFIX, as the jobs name it')
-  add('logout', "delete the keys of all buckets from the node, and all logins from your deputy's host").runs(
-    load,
-    'logOutOfBuckets'
-  )
+  add('logout', 'delete the logins for buckets, models and images from your node and your deputy').runs(load, 'logOut')
   add('where', 'list the providers that have had a dataset')
     .runs(() => import('./audit.ts'), 'whereData')
     .argument('<name>', 'a named dataset, or the NAME of --data NAME=PATH')

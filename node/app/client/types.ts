@@ -4745,7 +4745,7 @@ export interface Operations {
         /** `only-yours`: it told an admin only her own use */
         reason: 'no-answer' | 'refused' | 'only-yours' | 'removed'
       }>
-      /** machines that once used a join token, and have left with their histories */
+      /** machines that used a join token in the period, and have left with their histories */
       departedTokenMachines: number
     }
   }
@@ -6206,7 +6206,7 @@ export interface Operations {
       kept: boolean
     }
   }
-  /** Delete the keys of all buckets, and all logins of the user's deputy */
+  /** Delete the logins for buckets, models and images, also those of the user's deputy */
   'DELETE /v1/data/buckets/login': {
     answer: {
       removed: boolean

@@ -431,7 +431,6 @@ export function createNodeDouble(): NodeDouble {
       pinFiles: async () => '0'.repeat(64),
       leftOut: async () => [],
       useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),
-      forgetBucketLogins: () => {},
       logins: () => ({ buckets: [], hubs: [], repositories: [] }),
       retainLogins: () => {},
       describe: async () => undefined,

@@ -449,7 +449,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       acknowledgement('kept')
     ],
     'DELETE /v1/data/buckets/login': [
-      "Delete the keys of all buckets, and all logins of the user's deputy",
+      "Delete the logins for buckets, models and images, also those of the user's deputy",
       deputy.LogoutSchema
     ],
     'PUT /v1/data/hub-token': [

@@ -81,7 +81,7 @@ test("the bucket's region is found, and a job keeps its server across logins and
   buckets.logins.set([BUCKET.url], { endpoint: 'http://127.0.0.1:1', region: 'other' })
   t.like(new Buckets({ dataDir: dir }).logins.get(location), { keys: KEYS })
   t.is((await stat(join(dir, 'bucket-logins.json'))).mode & 0o777, 0o600)
-  buckets.logins.clear()
+  buckets.logins.retain([])
   await t.throwsAsync(buckets.list(location), { message: /swarm data login/ })
 })
 

@@ -87,11 +87,7 @@ export class BucketLogins {
 
   #save(logins: Array<BucketLogin & Location>): void {
     this.#logins = logins
-    replaceFileSync(this.#file, JSON.stringify({ logins }))
-  }
-
-  clear(): void {
-    this.#logins = []
-    rmSync(this.#file, { force: true })
+    if (logins.length === 0) rmSync(this.#file, { force: true })
+    else replaceFileSync(this.#file, JSON.stringify({ logins }))
   }
 }

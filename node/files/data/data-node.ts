@@ -62,7 +62,6 @@ export interface DataNode {
   useLogin(image: string, login: string): void
   /** Sets the login with which this node's jobs access these `s3://` URLs. */
   useBucketLogin(urls: readonly string[], login: BucketLogin): void
-  forgetBucketLogins(): void
   /** The logins that commands have passed to this node. */
   logins(): Omit<LoginNames, 'urls'> & { buckets: ReadonlyArray<BucketLogin & Location> }
   /** Deletes all other logins. */
@@ -116,7 +115,6 @@ export function createDataNode(
     commitOf: async (repository, revision) => await models.commitOf(repository, revision),
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
-    forgetBucketLogins: () => buckets.logins.clear(),
     logins: () => ({
       buckets: buckets.logins.all,
       hubs: models.tokens.servers(),

@@ -65,7 +65,7 @@ export function dataRoutes({ node, deputy, pinnedData }: ApiContext) {
       return c.json({ kept: true })
     })
     .delete('/buckets/login', async (c) => {
-      node.data.forgetBucketLogins()
+      node.data.retainLogins([])
       const hosts = await deputy.logOut()
       return c.json({ removed: true, ...(hosts.length > 0 && { deputyHosts: hosts }) })
     })
