@@ -74,7 +74,7 @@ export interface Turn {
   inUse: number
   /** Asks the provider to have the units free after this time. Such an offer gets no response. */
   claimInMs?: number
-  /** Set if the job holds GPUs already, and seeks one more member: by how many `inUse` would grow. */
+  /** How many GPUs its user's limit must have left, if that differs from the job's size. */
   adds?: number
 }
 

@@ -15,6 +15,12 @@ import { takesAdvance } from '../fit/advance.ts'
 
 type Timed = { at: { monoMs: number } }
 
+/** How long a hold or lease may run. A later change of the provider's longest term does not affect it. */
+export function termOf({ termNumber, commit, grant, needs }: LeaseRow): number {
+  if (termNumber !== undefined) return needs.termMs
+  return Math.min(needs.termMs, commit?.terms.termMs ?? Infinity, grant.maxTermMs ?? Infinity)
+}
+
 /** Units that a job can get now. */
 export function freeUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
   const idle = idleUnits(transition, settings)

@@ -1,6 +1,6 @@
 /** A job's rank in the providers' queues (README, section 5.1). */
 import { isSameKind, restartsAge, sizeOf } from '../market/turn.ts'
-import type { JobOffer, Requirements } from '../messages/messages.ts'
+import type { JobOffer, Requirements, Turn } from '../messages/messages.ts'
 import { gangOf, type Job, queuedAt } from './job.ts'
 import { JobState } from './job-states.ts'
 import type { RequesterState } from './state.ts'
@@ -29,6 +29,24 @@ export function addedGpus(job: Job): number {
   return Math.max(0, Math.min(missing, sizeOf(needs, 1)))
 }
 
+/** A job leaves room for an earlier, larger one, which her small jobs would otherwise keep above the limit for good. */
+function addsField(state: RequesterState, job: Job): Pick<Turn, 'adds'> {
+  if (LEASED_STATES.includes(job.state)) return { adds: addedGpus(job) }
+  const size = sizeOf(job.spec.needs)
+  const earlierSizes = queuedGpuJobs(state)
+    .filter((other) => queuedAt(other) < queuedAt(job))
+    .map(({ spec }) => sizeOf(spec.needs))
+  const largest = Math.max(0, ...earlierSizes)
+  return largest > size ? { adds: size + largest } : {}
+}
+
+/** The jobs that are in a provider's queue for GPUs. A map's workers only take what is left. */
+export function queuedGpuJobs(state: RequesterState): Job[] {
+  return Object.entries(state.live)
+    .flatMap(([id, { waits }]) => (waits?.queue?.resource === 'gpu' && state.jobs[id]) || [])
+    .filter(({ spec }) => spec.needs.divisible !== true)
+}
+
 /** Outside a private network, only a job that may claim has a turn, and it does not reveal what its requester holds. */
 export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'turn'> {
   const { state } = transition
@@ -41,8 +59,6 @@ export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'tur
     if (hasRun && other.state !== JobState.waiting && restartsAge(other.spec.needs, needs))
       sinceAt = Math.max(sinceAt, other.endedAt ?? transition.at.wallMs)
   }
-  // An offer for a new member has the next attempt's number, under which the job has no gang.
-  const isRecruiting = state.hasGpuLimit === true && LEASED_STATES.includes(job.state)
-  const adds = isRecruiting && { adds: addedGpus(transition.job(job.job)) }
+  const adds = state.hasGpuLimit === true && addsField(state, transition.job(job.job))
   return { turn: { queuedAt: queuedAt(job), sinceAt, inUse: isPrivate ? unitsInUse(state, needs) : 0, ...adds } }
 }

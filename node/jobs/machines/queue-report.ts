@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto'
 import { fitsGpu, isGpu } from '../../../protocol/fit/units.ts'
 import { type JobId, NO_REQUIREMENTS, type PeerId, type Requirements } from '../../../protocol/messages/messages.ts'
+import { termOf } from '../../../protocol/provider/units.ts'
 import { maxTermOf } from '../../../protocol/provider-settings.ts'
 import { claimsOf, limitMono, outlookOf } from '../../../protocol/provider/bidding/backfill.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
@@ -51,6 +52,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const running = leases.map(
     (row): ReportedJob => ({
       ...describe(row),
+      maxTimeMs: span(termOf(row)),
       nodes: Math.min(row.needs.nodes, row.commit?.members.length ?? Infinity),
       count: row.grant.units.filter(isGpu).length,
       gpus: held(row),

@@ -13,7 +13,7 @@ import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Reservation, Waiting } from '../queue-state.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { rows, orphanInMs } from '../units.ts'
+import { rows, orphanInMs, termOf } from '../units.ts'
 import { isClaimFresh, isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
 import { dayMsOf, inServingOrder, isTrusted, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
@@ -61,7 +61,7 @@ function termMs(view: QueueView, { needs, requester }: Pick<Waiting, 'needs' | '
 export function limitMono(view: QueueView, row: LeaseRow): number {
   const { monoMs } = view.at
   if (row.phase === LeasePhase.stopping) return monoMs
-  const termEndMono = (row.startedMono ?? row.heldMono) + termMs(view, row)
+  const termEndMono = (row.startedMono ?? row.heldMono) + termOf(row)
   return Math.max(monoMs, Math.min(termEndMono, monoMs + orphanInMs(view, row)))
 }
 
@@ -71,7 +71,7 @@ function plannedEndMono(view: QueueView, entry: Waiting, row: LeaseRow): number 
   if (row.needs.isService === true) return Infinity
   // Small jobs without GPUs keep passing while older leases block this one anyway. That delays it by at most one round.
   const isOpenEnded = entry.needs.gpus === undefined && row.heldMono <= entry.sinceMono
-  return isOpenEnded ? view.at.monoMs + termMs(view, row) : limitMono(view, row)
+  return isOpenEnded ? view.at.monoMs + termOf(row) : limitMono(view, row)
 }
 
 function takenAt(view: QueueView, entry: Waiting, mono: number): UnitInUse[] {
@@ -102,9 +102,11 @@ function claimMono(view: QueueView, claim: Waiting): number {
  * own claims.
  */
 export function firstDelayedClaimMono(view: QueueView, changed: QueueView, requester: PeerId): number {
-  const delayed = claimsOf(view).filter(
-    (claim) => claim.requester !== requester && claimMono(changed, claim) > claimMono(view, claim)
-  )
+  const delayed = claimsOf(view)
+    .filter((claim) => claim.requester !== requester)
+    // As the oldest, a claim plans with the real end of every lease: see `plannedEndMono`.
+    .map((claim) => ({ ...claim, sinceMono: -Infinity }))
+    .filter((claim) => claimMono(changed, claim) > claimMono(view, claim))
   return Math.min(...delayed.map((claim) => claimMono(view, claim)))
 }
 

@@ -3,8 +3,15 @@
  * leases nothing itself.
  */
 import { selectUnits } from '../../fit/units.ts'
-import { refusal } from '../../messages/make.ts'
-import { type MessageOf, RefusalCode, type Requirements, type UnitOffer } from '../../messages/messages.ts'
+import { refusal, type RefusalReason } from '../../messages/make.ts'
+import {
+  type JobOffer,
+  type MessageOf,
+  type PeerId,
+  RefusalCode,
+  type Requirements,
+  type UnitOffer
+} from '../../messages/messages.ts'
 import { type PoolRequest, onDemand, settleDemands, statusFor } from '../../pool/demand.ts'
 import { drainSurplus, recordNeededCount, onPoolInput } from '../../pool/slots.ts'
 import { INITIAL_POOL, isProviderGone } from '../../pool/state.ts'
@@ -12,6 +19,7 @@ import { PoolTransition } from '../../pool/transition.ts'
 import type { PoolInput, PoolView } from '../../pool/types.ts'
 import type { ProviderState } from '../state.ts'
 import type { Transition } from '../transition.ts'
+import { limitReason } from './gpu-limit.ts'
 import { requestProblem, statedPrice } from './offer.ts'
 import { mostNodes } from '../../messages/roster.ts'
 
@@ -22,7 +30,7 @@ export function poolViewOf(state: ProviderState, monoMs: number): PoolView | und
 
 export function onPoolOffer(transition: Transition, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
   const { from, body } = message
-  const problem = requestProblem(transition, from, body)
+  const problem = requestProblem(transition, from, body) ?? limitProblem(transition, from, body)
   if (problem === undefined) {
     const price = statedPrice(transition, from, body)
     return runPoolStep(transition, (pool) =>
@@ -30,6 +38,12 @@ export function onPoolOffer(transition: Transition, message: MessageOf<'jobOffer
     )
   }
   if (via === 'direct') transition.send(from, refusal('jobOffer', body, problem))
+}
+
+/** A new provider would stay idle while the job waits for its user's limit. */
+function limitProblem(transition: Transition, requester: PeerId, offer: JobOffer): RefusalReason | undefined {
+  const reason = limitReason(transition, { ...offer, requester })
+  return reason && { ...reason, queue: { jobs: 1, gpuLimit: Number(reason.have) } }
 }
 
 export function onPoolDemand(transition: Transition, message: MessageOf<'poolDemand'>): void {

@@ -2,7 +2,6 @@
  * Heartbeats between the lead (`commit.driver`), the other members and the requester, and how the lead detects lost
  * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
-import { maxTermOf } from '../../provider-settings.ts'
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
 import { contentionField } from '../bidding/contention.ts'
 import { EndCause, type MessageOf, type PeerId, ReasonCode, type Heartbeat } from '../../messages/messages.ts'
@@ -103,19 +102,12 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
   })
 }
 
-function demandFields(
-  transition: Transition,
-  { lease, requester, startedMono = 0 }: LeaseRow
-): Pick<Heartbeat, 'nodesWanted' | 'endsInMs'> {
+function demandFields(transition: Transition, { lease }: LeaseRow): Pick<Heartbeat, 'nodesWanted' | 'endsInMs'> {
   const { nodesWanted } = transition.member(lease)
-  const { settings } = transition.state.live
-  if (!nodesWanted || settings === undefined) return {}
-  const { monoMs, wallMs } = transition.at
-  const leftMs = Math.min(
-    startedMono + maxTermOf(settings, requester) - monoMs,
-    (settings.leasesEndAt ?? Infinity) - wallMs
-  )
-  return { nodesWanted, endsInMs: Math.max(0, Math.floor(leftMs)) }
+  if (!nodesWanted) return {}
+  const { leasesEndAt } = transition.state.live.settings ?? {}
+  if (leasesEndAt === undefined) return { nodesWanted }
+  return { nodesWanted, endsInMs: Math.max(0, Math.floor(leasesEndAt - transition.at.wallMs)) }
 }
 
 /**

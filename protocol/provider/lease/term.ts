@@ -1,6 +1,6 @@
 /** The term of a running lease, which its requester may raise (README, section 6.6). */
 import type { MessageOf, TermLimit } from '../../messages/messages.ts'
-import { maxTermOf } from '../../provider-settings.ts'
+import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { apply } from '../apply.ts'
 import { firstDelayedClaimMono } from '../bidding/backfill.ts'
 import { isLive } from '../lease-phases.ts'
@@ -8,23 +8,16 @@ import type { DurableRecord } from '../record.ts'
 import type { LeaseRow } from '../state.ts'
 import { LONGEST_RUN_MS } from '../strangers-share.ts'
 import { timerKey, type Transition } from '../transition.ts'
+import { termOf } from '../units.ts'
 import { queueOf } from '../waiting.ts'
 
 type TermChange = Extract<DurableRecord, { type: 'provider/termChanged' }>
-
-function longestTermMs({ state: { live } }: Transition, { requester }: LeaseRow): number {
-  return live.settings === undefined ? Infinity : maxTermOf(live.settings, requester)
-}
-
-function termOf({ termNumber, commit, needs }: LeaseRow): number {
-  return termNumber === undefined ? Math.min(commit?.terms.termMs ?? Infinity, needs.termMs) : needs.termMs
-}
 
 /** Sets the timer that ends a started lease. */
 export function startTermTimer(transition: Transition, lease: string): void {
   const row = transition.row(lease)
   if (row?.startedMono === undefined) return
-  const endMono = row.startedMono + Math.min(termOf(row), longestTermMs(transition, row))
+  const endMono = row.startedMono + termOf(row)
   transition.setTimer(timerKey('phase', lease), Math.max(1, endMono - transition.at.monoMs))
 }
 
@@ -42,8 +35,7 @@ export function onTermAsk(transition: Transition, row: LeaseRow, { from, body }:
   const limit = termMs > termOf(row) ? exceededLimit(transition, row, change) : undefined
   if (limit !== undefined) return transition.send(from, { ...answer, limit })
   transition.record(change)
-  // An unchanged term keeps its timer, even if the owner has lowered her limit since the start.
-  if (termMs !== termOf(row)) startTermTimer(transition, lease)
+  startTermTimer(transition, lease)
   transition.emit('lease:term-changed', row, { termMs })
   transition.send(from, answer)
 }
@@ -51,11 +43,12 @@ export function onTermAsk(transition: Transition, row: LeaseRow, { from, body }:
 /** The tightest of the limits that the new term would exceed. */
 function exceededLimit(transition: Transition, row: LeaseRow, change: TermChange): TermLimit | undefined {
   const { state, options, at } = transition
-  const { leasesEndAt = Infinity } = state.live.settings ?? {}
+  const settings = state.live.settings as ProviderSettings
+  const { leasesEndAt = Infinity } = settings
   const startedMono = row.startedMono ?? at.monoMs
   const changed = { state: apply(state, change), options, at }
   const limits: TermLimit[] = [
-    { by: 'max-term', longestMs: longestTermMs(transition, row) },
+    { by: 'max-term', longestMs: maxTermOf(settings, row.requester) },
     { by: 'hours', longestMs: leasesEndAt - at.wallMs + at.monoMs - startedMono },
     { by: 'reservation', longestMs: firstDelayedClaimMono(transition, changed, row.requester) - startedMono },
     { by: 'strangers-share', longestMs: row.lease in queueOf(transition).share.runs ? LONGEST_RUN_MS : Infinity }

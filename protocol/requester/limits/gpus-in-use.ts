@@ -24,7 +24,8 @@ export function stateGpusInUse(transition: Transition): void {
   const { hasGpuLimit, contacts } = transition.state
   const gpus = hasGpuLimit === true ? leasedUnits(gpuJobs(transition.state)) : 0
   transition.record({ type: 'requester/viewChanged', volatile: true, change: { statedGpus: gpus } })
-  for (const peer of Object.keys(contacts.members ?? {})) transition.send(peer, { type: 'gpusInUse', gpus })
+  const peers = Object.keys({ ...contacts.members, ...contacts.friendsProviders })
+  for (const peer of peers) transition.send(peer, { type: 'gpusInUse', gpus })
   if (gpus > 0) transition.effects.push({ type: 'setTimer', key: GPUS_IN_USE_TIMER, afterMs: GPUS_STATED_EVERY_MS })
 }
 

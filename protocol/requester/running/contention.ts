@@ -1,12 +1,13 @@
 /** What a running job's providers report about the jobs that wait for its units (README, section 5.7). */
 import type { WorkerLease } from '../../map/yielding.ts'
-import type { Contention, Heartbeat, JobId, PeerId, Signed } from '../../messages/messages.ts'
+import { sizeOf } from '../../market/turn.ts'
+import type { Contention, Heartbeat, JobId, PeerId, Rival, Signed } from '../../messages/messages.ts'
 import { isReturned } from '../../messages/roster.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { liveOf, type RequesterState } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { unitsInUse } from '../turn.ts'
+import { queuedGpuJobs, unitsInUse } from '../turn.ts'
 import { presentMembers } from './amendment.ts'
 
 /** The first heartbeat that a requester gets after the start has the count 2. */
@@ -51,11 +52,25 @@ export function othersWaiting(state: RequesterState, job: Job): number {
   return job.spec.needs.gpus === undefined ? 0 : Math.max(0, ...reportsOf(state, job).map(({ jobs }) => jobs))
 }
 
+/** The user's own jobs that wait for her GPU limit. No provider names them, since free units would not help them. */
+function rivalsAtLimit(state: RequesterState, worker: Job): Rival[] {
+  const { needs } = worker.spec
+  if (state.hasGpuLimit !== true || needs.gpus === undefined || worker.state !== JobState.running) return []
+  return queuedGpuJobs(state).flatMap(({ job, spec }) => {
+    const gpuLimit = liveOf(state, job).waits?.queue?.gpuLimit
+    if (gpuLimit === undefined) return []
+    const excess = unitsInUse(state, needs) + sizeOf(spec.needs) - gpuLimit
+    return { job, nodes: 1, aboveUnits: 0, ageMs: 0, leaseCount: Math.max(1, Math.ceil(excess / sizeOf(needs))) }
+  })
+}
+
 /** Undefined unless the worker has rivals. */
 export function contestedLease(state: RequesterState, id: JobId): WorkerLease | undefined {
   const job = state.jobs[id]
-  const [{ rivals = [] } = {}] = job === undefined ? [] : reportsOf(state, job)
-  if (job === undefined || rivals.length === 0) return undefined
+  if (job === undefined) return undefined
+  const [{ rivals: reported = [] } = {}] = reportsOf(state, job)
+  const rivals = [...reported, ...rivalsAtLimit(state, job)]
+  if (rivals.length === 0) return undefined
   return {
     provider: gangOf(job)?.driver ?? '',
     inUse: unitsInUse(state, job.spec.needs),

@@ -8,6 +8,7 @@ import { createRng } from '../../rng.ts'
 import { hash, SEEDS } from '../_seeds.ts'
 import { asMember, type LabLimits } from './scenario.ts'
 import { NO_FAULTS } from '../network.ts'
+import { poolNode, providerNode, scenarioWith } from '../pool-scenario.ts'
 import { simulate } from '../run.ts'
 import { gangSpec, type JobPlan, type Scenario, settingsOf, unitOf } from '../scenario.ts'
 import { SYNC_COMMAND } from '../world.ts'
@@ -111,6 +112,37 @@ test('a job that waits for its limit keeps no GPU from others', (t) => {
     for (const job of bens) t.is(lineOf('job:waiting', job), undefined, `seed ${seed}`)
     t.like(lineOf('job:waiting', last), { queue: { jobs: 1, place: 1 } }, `seed ${seed}`)
   }
+})
+
+test('her later, smaller jobs do not keep a larger one waiting', (t) => {
+  const waits = (job: JobPlan): JobPlan => ({ ...job, spec: { ...job.spec, waitMs: 3_000_000 } })
+  const running = [100, 30_000].map((atMs) => jobOf('laptop', atMs, gpus(1), 60_000))
+  const large = waits(jobOf('laptop', 35_000, gpus(2)))
+  const later = Array.from({ length: 8 }, (_, index) =>
+    waits(jobOf('laptop', 40_000 + 25_000 * index, gpus(1), 60_000))
+  )
+  const { outcomes, msUntil, peakOf } = runLab(0, [...running, large, ...later], { gpus: 2 })
+  t.deepEqual(new Set(outcomes), new Set(['succeeded']))
+  t.true(msUntil('job:started', large) < 70_000)
+  t.is(peakOf('laptop'), 2)
+})
+
+test('a pool starts no provider for a job that waits for its limit', (t) => {
+  const members = { p0: 'olga', pool: 'olga', anna: 'anna' }
+  const pool = poolNode('pool', { max: 3, idleMs: 60_000, startTimeoutMs: 120_000 }, { queueMs: 5_000, bootMs: 5_000 })
+  const jobs = [
+    { atMs: 100, runMs: 200_000 },
+    { atMs: 20_000, runMs: 10_000, spec: { waitMs: 600_000 } }
+  ]
+  const plain = scenarioWith(0, hash, [providerNode('p0'), pool], jobs)
+  const scenario = { ...plain, nodes: plain.nodes.map((node) => asMember(node, members, { gpus: 1 })) }
+  const { problems, log } = simulate(0, { hash, faulty: false, scenario, keepLog: true })
+  t.deepEqual(problems, [])
+  t.false(log.some(({ event, at }) => event === 'pool:start' && Number(at) < 200_000))
+  t.like(
+    log.find(({ event }) => event === 'job:waiting'),
+    { queue: { gpuLimit: 1 } }
+  )
 })
 
 test('a Ray job grows only to the limit', (t) => {

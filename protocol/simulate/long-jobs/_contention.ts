@@ -2,6 +2,7 @@
 import type { ExecutionContext } from 'ava'
 import { jobIdOf } from '../../job-id.ts'
 import type { JobSpec } from '../../job-spec.ts'
+import { asMember } from '../limits/scenario.ts'
 import { DEFAULT_TERM_MS } from '../../limits.ts'
 import { Yielding } from '../../map/yielding.ts'
 import { contestedLease, othersWaiting } from '../../requester/running/contention.ts'
@@ -31,6 +32,8 @@ export interface Lab {
   /** Makes it an open network. */
   friends?: string[]
   seconds?: number
+  /** How many GPUs each user may hold. */
+  gpuLimit?: number
 }
 
 const PIECE_S = 7
@@ -96,8 +99,12 @@ class User {
 }
 
 /** Returns the state of each piece of work when the time is over. */
-export function runLab(t: ExecutionContext, { gpus, work, friends, seconds = 200 }: Lab): Array<User['result']> {
+export function runLab(
+  t: ExecutionContext,
+  { gpus, work, friends, seconds = 200, gpuLimit }: Lab
+): Array<User['result']> {
   const peers = new Set([...gpus.map((_, at) => `p${at}`), ...work.map(({ user }) => user)])
+  const members = Object.fromEntries([...peers].map((peer) => [peer, peer]))
   const nodes = [...peers].map((self, at) => {
     const plain = providerSettings(self, at < gpus.length)
     const unit = plain.units[0]!
@@ -106,7 +113,8 @@ export function runLab(t: ExecutionContext, { gpus, work, friends, seconds = 200
         ? [{ ...unit, unit: 'cpu:0', model: '' }]
         : Array.from({ length: gpus[at] ?? 1 }, (_, index) => ({ ...unit, unit: `${self}:${index}` }))
     const settings = { ...plain, units, friends: friends ?? [], maxTermMs: DEFAULT_TERM_MS }
-    return { self, settings, skewMs: 0, driftPpm: 0 }
+    const node = { self, settings, skewMs: 0, driftPpm: 0 }
+    return gpuLimit === undefined ? node : asMember(node, members, { gpus: gpuLimit })
   })
   const users = work.map((each) => new User(each))
   const network = { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 }

@@ -110,3 +110,14 @@ test('a map and a study take turns of equal length on one GPU', (t) => {
   t.like(runLab(t, { gpus: [1], work, seconds: 220 }), [{ held: 1, returned: 1 }, { held: 0 }])
   t.like(runLab(t, { gpus: [1], work, seconds: 290 }), [{ held: 0, returned: 2 }, { held: 1 }])
 })
+
+for (const gpus of [1, 2])
+  test(`at its user's limit, a map makes room for her job with ${gpus} of 3 GPUs, although others are free`, (t) => {
+    const work = [
+      { user: 'anna', at: 1 },
+      { user: 'anna', at: 60, runs: 900, gpus }
+    ]
+    const [map, job] = runLab(t, { gpus: [2, 2, 2], work, gpuLimit: 3, seconds: 300 })
+    t.is(job?.held, 1)
+    t.is(map?.held, 3 - gpus)
+  })

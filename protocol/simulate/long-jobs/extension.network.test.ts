@@ -73,18 +73,24 @@ interface Queue {
   queuedBy?: string
   /** The time limit of a third job, which holds the other GPU. */
   otherS?: number
+  /** Both jobs want the machine's only CPU unit. */
+  isCpu?: true
   settings?: (startAt: number) => Partial<ProviderSettings>
 }
 
 /** Returns the refusals of an extension from 200 to 500 s, on a provider with two GPUs. */
-function refusals(t: ExecutionContext, { queuedBy, otherS, settings }: Queue, startAt = 0): unknown[] {
+function refusals(t: ExecutionContext, { queuedBy, otherS, isCpu, settings }: Queue, startAt = 0): unknown[] {
   const jobOf = (requester: string, trace: string, atS: number, termS: number, count = 1): JobPlan => {
     const plain = gangSpec(1, ['900000', '0'])
-    const spec = { ...plain, needs: { ...plain.needs, termMs: termS * 1000, gpus: { ...plain.needs.gpus!, count } } }
+    const spec = {
+      ...plain,
+      needs: { ...plain.needs, termMs: termS * 1000, gpus: isCpu ? undefined : { ...plain.needs.gpus!, count } }
+    }
     const job = jobIdOf(hash, requester, trace)
     return { atMs: atS * 1000, requester, job, trace, spec, stopAtMs: 150_000, mayEndEarly: true }
   }
-  const provider = { units: [unitOf('p0:0'), unitOf('p0:1')], friends: ['r', 'q'], ...settings?.(startAt) }
+  const units = isCpu ? [{ ...unitOf('cpu:0'), model: '' }] : [unitOf('p0:0'), unitOf('p0:1')]
+  const provider = { units, friends: ['r', 'q'], ...settings?.(startAt) }
   const nodes = ['p0', 'r', 'q'].map((self) => ({
     self,
     settings: { ...providerSettings(self, self === 'p0'), ...(self === 'p0' && provider) },
@@ -113,6 +119,7 @@ const QUEUES: Array<[string, Queue, unknown[]]> = [
   ['it would delay a reservation', { queuedBy: 'q' }, ['reservation', 200]],
   ['it would outlast the job that a reservation waits for', { queuedBy: 'q', otherS: 295 }, ['reservation', 300]],
   ['the reservation waits for a longer job', { queuedBy: 'q', otherS: 600 }, []],
+  ['a job without GPUs waits for its unit', { queuedBy: 'q', isCpu: true }, ['reservation', 200]],
   ['the reservation is her own', { queuedBy: 'r' }, []],
   ['the hours end earlier', { settings: (startAt) => ({ leasesEndAt: startAt + 405_000 }) }, ['hours', 400]]
 ]

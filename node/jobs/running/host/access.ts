@@ -2,7 +2,7 @@
  * Authorizes access to a job's files from the current protocol state, so revoking a lease also revokes access. A
  * lease's `commit` is the message that lists the job's members and terms. Its `driver` is the job's lead.
  */
-import { maxTermOf } from '../../../../protocol/provider-settings.ts'
+import { termOf } from '../../../../protocol/provider/units.ts'
 import { canAllShare, Feature } from '../../../../protocol/fit/features.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
@@ -69,7 +69,6 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   const row = state.provider.table.leases[lease]
   if (row === undefined) return undefined
   const { requester, commit, needs } = row
-  const { settings } = state.provider.live
   const storage = commit && {
     requester,
     head: commit.head,
@@ -102,7 +101,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     ridesOutOutages: (commit?.terms.outageMs ?? 0) > 0,
     isRunning: isRunning(row.phase),
     hasSetup: needs.features?.includes(Feature.setup) === true,
-    termMs: commit && Math.min(commit.terms.termMs, settings === undefined ? Infinity : maxTermOf(settings, requester)),
+    termMs: commit && termOf(row),
     forgets: needs.forget === true,
     versions: row.grant.versions,
     isPerNode: commit?.perNode === true,
