@@ -330,6 +330,8 @@ export interface SwarmNode {
     | 'join'
     | 'removeFriend'
     | 'ban'
+    | 'banUserOf'
+    | 'yourMachines'
     | 'unban'
     | 'own'
     | 'setOwn'

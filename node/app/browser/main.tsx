@@ -119,7 +119,7 @@ function Dashboard(): JSX.Element {
       <main tabIndex={-1}>
         <ErrorNotice failure={failure} />
         {status !== undefined && (
-          <ViewerContext.Provider value={{ peer: status.peer, member: status.membership?.name, people }}>
+          <ViewerContext.Provider value={{ peer: status.peer, people }}>
             <ErrorBoundary key={route} of="this view">
               <CurrentView status={status} rest={rest.join('/')} />
             </ErrorBoundary>

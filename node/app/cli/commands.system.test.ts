@@ -297,7 +297,7 @@ test('provider set changes who is allowed, for the running node and for later st
   )
   t.is((await run('provider', 'set', '--disallow', OTHER)).code, 0)
   t.deepEqual(node.calls.at(-1), ['setProvider', { allow: [SELF] }])
-  t.is((await run('provider', 'set', '--allow', 'bob')).code, 2)
+  t.is((await run('provider', 'set', '--allow', 'bob?')).code, 2)
 
   // '*' comes from a flag of this start, so the next start shall not have it.
   node.state.status.provider.settings.allow = [SELF, '*']

@@ -2849,6 +2849,8 @@ export interface Operations {
       }>
       /** the machines and pools of friends' join tokens: the friend's name for each peer ID */
       friendsProviders?: Record<string, string> | undefined
+      /** your other machines, deputies and CI runners */
+      yourMachines?: Array<string> | undefined
     }
   }
   /** Get the machines of a friend or member */
@@ -2858,6 +2860,8 @@ export interface Operations {
       /** member:NAME, a friend's name, or else a peer ID */
       name: string
       peers: Array<string>
+      /** the entries that stand for this person in the setting `allow` */
+      allow: Array<string>
     }
   }
   /** Create an invitation for one of a friend's machines */
@@ -2896,6 +2900,8 @@ export interface Operations {
     body: {
       who: string
       endJobs?: boolean | undefined
+      /** `who` is a peer ID; ban the person whose machine or CI runner it is */
+      wholePerson?: boolean | undefined
     }
     answer: {
       ban: {

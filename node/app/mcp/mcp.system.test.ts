@@ -141,7 +141,7 @@ test("an agent is warned of strangers, and can narrow the owner's setting but no
   t.is(sent().length, 1)
   node.people.only = 'friends'
   t.notRegex(await run('anna'), /warning/)
-  t.like(sent()[1], { only: 'anna', needs: { forget: true } })
+  t.like(sent()[1], { only: 'friend:anna', needs: { forget: true } })
   const served = await call('serve', { model: 'a/b', gpus: '1', only: 'mine', forget: true })
   await until(async () => sent().length > 2, 20_000)
   t.like(sent()[2], { only: 'mine', needs: { forget: true } }, served)

@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import { withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
-import { isWithin, keptWithin } from '../../core/text/only.ts'
+import { asTyped, keptWithin } from '../../core/text/only.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
 import { effectiveOnly } from '../connection/only-setting.ts'
 import { UsageError } from '../command/errors.ts'
@@ -27,13 +27,13 @@ export const PrivacyShape = {
 export async function agentOnly(session: Session, only: string | undefined): Promise<string | undefined> {
   if (only === undefined) return undefined
   const setting = await effectiveOnly(await session.client())
-  const rule = parseRule(only)
-  if (!isWithin(only, setting))
+  const kept = keptWithin(only, asTyped(setting))
+  if (kept === undefined)
     throw new UsageError(
       `only: the user restricts jobs to ${setting}, and ${only} may allow others`,
       'leave out only, or ask the user to change the setting'
     )
   // Drop `anyone`, which parses to undefined. It would silence the warning that strangers may see the job, and only the
   // user may accept that.
-  return rule && keptWithin(only, setting)
+  return parseRule(only) && kept
 }

@@ -14,11 +14,16 @@ export const FriendInviteSchema = z.object({ name: Name, expiresAt: Count })
 export const FriendJoinSchema = z.object({ invitation: z.string().max(16_384), name: Name.optional() })
 export const WhoParam = z.object({ who: FriendOrPeerId })
 /** With `endJobs`, the banned user's jobs on this machine are asked to stop too. */
-export const BanSchema = z.object({ who: FriendOrPeerId, endJobs: z.boolean().default(false) })
+export const BanSchema = z.object({
+  who: FriendOrPeerId,
+  endJobs: z.boolean().default(false),
+  wholePerson: z.boolean().optional().describe('`who` is a peer ID; ban the person whose machine or CI runner it is')
+})
 
 export const PersonSchema = z.object({
   name: z.string().describe("member:NAME, a friend's name, or else a peer ID"),
-  peers: z.array(z.string())
+  peers: z.array(z.string()),
+  allow: z.array(z.string()).describe('the entries that stand for this person in the setting `allow`')
 })
 
 export const OwnMachinesSchema = z.object({

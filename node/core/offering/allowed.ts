@@ -33,11 +33,6 @@ export function isPersonName(word: string): boolean {
   return allowedEntry(word) === undefined && FRIEND_NAME.test(word)
 }
 
-/** A member's entry follows her to later machines. The list has no such entry for a friend. */
-export function entriesOfPerson({ name, peers }: { name: string; peers: readonly string[] }): readonly string[] {
-  return isMemberEntry(name) ? [name] : peers
-}
-
 /** The effective allowlist: the owner's entries plus the node itself. Used at startup and after each change. */
 export function withSelf(allow: readonly string[], self: string): string[] {
   return [...new Set(allow.includes(EVERYBODY) ? allow : [self, ...allow])]

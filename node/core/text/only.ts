@@ -35,7 +35,10 @@ export const FRIEND_NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 export const MEMBER_PREFIX = 'member:'
 
 /** Keeps a typed name from meaning a member. The node takes it off again. */
-export const FRIEND_PREFIX = 'friend:'
+const FRIEND_PREFIX = 'friend:'
+
+/** Before a `member:NAME` that the user has also typed as NAME. The node checks that both mean the same person. */
+export const SAME_PREFIX = 'same:'
 
 /** The NAME of `member:NAME` or `member:NAME@NETWORK`. */
 export function bareName(entry: string): string {
@@ -75,26 +78,52 @@ export function stricterOf(first: string, second: string): string | undefined {
   return isWithin(second, first) ? second : undefined
 }
 
-/**
- * `isWithin` takes every name for a friend's. So where a typed rule is within `limit` only because that allows friends,
- * its names must not come to mean members.
- */
-export function keptWithin(rule: string, limit: string): string {
-  const allowed = wordsOf(limit)
-  if (allowed.join() === ANYONE) return rule
-  const isName = (word: string): boolean =>
-    !PEER_ID.test(word) && !/[:@]/.test(word) && ![...ONLY_KEYWORDS, ATTESTED, ...allowed].includes(nameKey(word))
-  const words = commaList(rule)
-  return words.some(isName) ? words.map((word) => (isName(word) ? FRIEND_PREFIX + word : word)).join(',') : rule
+/** Whether a word of a typed rule is a name alone, which may mean a friend, a member, or both. */
+export function isBareName(word: string): boolean {
+  return FRIEND_NAME.test(word) && ![...ONLY_KEYWORDS, ATTESTED].includes(nameKey(word))
 }
 
-/** Undoes `keptWithin`. */
-export function withoutFriendPrefix(word: string): string {
-  return word.startsWith(FRIEND_PREFIX) ? word.slice(FRIEND_PREFIX.length) : word
+/** Writes a stored rule so that it keeps its meaning if it is typed. */
+export function asTyped(stored: string): string {
+  return commaList(stored)
+    .map((word) => (isBareName(word) ? FRIEND_PREFIX + word : word))
+    .join()
+}
+
+/**
+ * Compares two typed rules, whose names only the node can look up. Returns `rule` with its names marked so that they
+ * cannot come to mean more than `limit` allows, or undefined if it allows others.
+ */
+export function keptWithin(rule: string, limit: string): string | undefined {
+  if (wordsOf(limit).join() === ANYONE) return rule
+  const allowed = commaList(limit).map(keyOf)
+  const keep = (word: string): string | undefined => {
+    const key = keyOf(word)
+    if (allowed.includes(key)) return word
+    const name = bareName(key)
+    const namesake = isBareName(name) ? allowed.find((each) => bareName(each) === name) : undefined
+    if (namesake === name) return SAME_PREFIX + key
+    if (namesake !== undefined && key === name) return SAME_PREFIX + namesake
+    return isWithin(word, limit) ? asTyped(word) : undefined
+  }
+  const words = commaList(rule || ANYONE)
+  const kept = words.map(keep)
+  if (kept.includes(undefined)) return undefined
+  return kept.join() === words.join() ? rule : kept.join()
+}
+
+/** Takes off what `keptWithin` has added. */
+export function unmarked(word: string): string {
+  const prefix = [FRIEND_PREFIX, SAME_PREFIX].find((each) => word.startsWith(each))
+  return word.slice(prefix?.length)
+}
+
+function keyOf(word: string): string {
+  return PEER_ID.test(word) ? word : nameKey(word)
 }
 
 function wordsOf(rule: string): string[] {
-  return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : nameKey(withoutFriendPrefix(word))))
+  return commaList(rule || ANYONE).map((word) => keyOf(unmarked(word)))
 }
 
 /** Normalizes a name, so that matching ignores case and Unicode form. */

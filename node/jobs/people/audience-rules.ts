@@ -2,7 +2,7 @@
  * Converts `--only`, the `only` setting and dataset rules into audience rules, which the protocol enforces. A job's
  * audience is the set of providers that may see it.
  */
-import { ATTESTED, type Contacts } from '../../../protocol/contacts.ts'
+import { type Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
@@ -16,18 +16,21 @@ import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import {
   ANYONE,
+  asTyped,
   bareName,
+  isBareName,
   isMemberEntry,
   isWithin,
   KEPT_DEFAULT,
   KEPT_MEMBERS,
-  MEMBER_PREFIX,
   nameKey,
   ONLY_KEYWORDS,
-  withoutFriendPrefix
+  SAME_PREFIX,
+  unmarked
 } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
+import type { JobRecipe } from '../../files/transfer/job-files.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { claimAdvice, type Meaning } from './names.ts'
 import { memberAdvice, memberProblem } from './signed-names.ts'
@@ -63,16 +66,22 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
 /**
  * Converts a typed rule into the form that is stored, in which a name alone is a friend's. It then keeps its meaning
  * when friends and members come and go.
- * @param isMember whether a name means a member, and no friend
+ * @throws PeopleError with the code `badRule`
  */
-export function storedRule(text: string, isMember: (name: string) => boolean): string {
+export function storedRule(text: string, personNamed: (name: string) => Meaning | undefined): string {
   const words = commaList(text)
-  const stored = words.map((word) => {
-    const key = nameKey(word)
-    const isName = !isMemberEntry(key) && ![...ONLY_KEYWORDS, ATTESTED].includes(key)
-    return isName && isMember(word) ? MEMBER_PREFIX + key : withoutFriendPrefix(word)
+  const stored = words.flatMap((word) => {
+    const entry = unmarked(word)
+    if (word.startsWith(SAME_PREFIX) && personNamed(bareName(entry))?.member !== entry)
+      throw new PeopleError(
+        PeopleErrorCode.badRule,
+        `--only: ${bareName(entry)} conflicts with ${entry}, because it does not mean that member here; change one of them`
+      )
+    const { friend, member } = (isBareName(word) ? personNamed(word) : undefined) ?? {}
+    if (member === undefined) return entry
+    return friend === undefined ? member : [word, member]
   })
-  return stored.join() === words.join() ? text : stored.join()
+  return stored.join() === words.join() ? text : [...new Set(stored)].join()
 }
 
 /**
@@ -123,13 +132,20 @@ export interface JobWithRules {
   origin?: JobOrigin | undefined
 }
 
-/** Converts the rule of a job that a user submits. A workload has converted those of its jobs at its start. */
-export function withTypedRule<Job extends JobWithRules>(
+/**
+ * Converts the rule of a job that a user submits, also in the flags with which it is repeated. A workload has converted
+ * those of its jobs at its start.
+ */
+export function withTypedRule<Job extends JobWithRules & { recipe?: JobRecipe | undefined }>(
   job: Job,
   people: { storedRule: (text: string) => string }
 ): Job {
-  const isTyped = job.origin?.setting === undefined
-  return isTyped && job.only !== undefined ? { ...job, only: people.storedRule(job.only) } : job
+  if (job.origin?.setting !== undefined || job.only === undefined) return job
+  const only = people.storedRule(job.only)
+  const { recipe } = job
+  if (recipe?.flags.only === undefined) return { ...job, only }
+  const flags = { ...recipe.flags, only: people.storedRule(only) === only ? only : asTyped(only) }
+  return { ...job, only, recipe: { ...recipe, flags } }
 }
 
 export function rulesOfDatasets(datasets: readonly DatasetUse[]): AudienceRule[] {

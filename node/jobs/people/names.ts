@@ -17,6 +17,9 @@ export interface KnownMachine {
   name?: string | undefined
 }
 
+/** A friend without a machine, such as an invited one, still has her name. */
+export type KnownName = Partial<KnownMachine>
+
 export interface Meaning {
   by: 'id' | 'person' | 'id-end' | 'claim'
   peers: PeerId[]
@@ -37,7 +40,7 @@ export function personsIn({ friends, members = {} }: Pick<Contacts, 'friends' | 
  * The first of these that fits decides: a peer ID, a friend, a member, the end of a peer ID, a name that a machine gave
  * itself. So no machine can take a person's name, or make it ambiguous.
  */
-export function resolveName(text: string, known: readonly KnownMachine[]): Meaning | undefined {
+export function resolveName(text: string, known: readonly KnownName[]): Meaning | undefined {
   if (text === '') return undefined
   if (PEER_ID.test(text)) return { by: 'id', peers: [text] }
   const key = nameKey(text)
@@ -47,27 +50,27 @@ export function resolveName(text: string, known: readonly KnownMachine[]): Meani
   // Tables show `…ID` or `"NAME" (unverified, …ID)`.
   const shownEnd = /…(\w+)\)?$/.exec(text)?.[1]
   const idEnd = shownEnd ?? text
-  const byId = known.filter(({ peer }) => idEnd.length >= SHOWN_ID_CHARS && peer.endsWith(idEnd))
+  const byId = known.filter(({ peer }) => idEnd.length >= SHOWN_ID_CHARS && peer?.endsWith(idEnd))
   if (byId.length > 0) return { by: 'id-end', peers: peersOf(byId) }
   const claimants = known.filter(({ name = '' }) => shownEnd === undefined && nameKey(name) === key)
   return claimants.length === 0 ? undefined : { by: 'claim', peers: peersOf(claimants) }
 }
 
-function personNamed(key: string, known: readonly KnownMachine[]): Meaning | undefined {
+function personNamed(key: string, known: readonly KnownName[]): Meaning | undefined {
   const ofFriend = known.filter(({ friend = '' }) => nameKey(friend) === key)
   const ofMember = known.filter(({ member = '' }) => member === key || bareName(member) === key)
   const friend = ofFriend[0]?.friend
   const member = ofMember[0]?.member
   if (friend === undefined) return member === undefined ? undefined : { by: 'person', member, peers: peersOf(ofMember) }
   const friendPeers = peersOf(ofFriend)
-  const isSamePerson = member !== undefined && ofMember.some(({ peer }) => friendPeers.includes(peer))
+  const isSamePerson = member !== undefined && peersOf(ofMember).some((peer) => friendPeers.includes(peer))
   return isSamePerson
     ? { by: 'person', friend, member, peers: peersOf([...ofFriend, ...ofMember]) }
     : { by: 'person', friend, peers: friendPeers }
 }
 
-function peersOf(machines: readonly KnownMachine[]): PeerId[] {
-  return [...new Set(machines.map(({ peer }) => peer))]
+function peersOf(machines: readonly KnownName[]): PeerId[] {
+  return [...new Set(machines.flatMap(({ peer }) => peer ?? []))]
 }
 
 /**
@@ -77,7 +80,7 @@ function peersOf(machines: readonly KnownMachine[]): PeerId[] {
 export function machinesNamed<Machine extends KnownMachine>(
   text: string,
   candidates: readonly Machine[],
-  known: readonly KnownMachine[] = []
+  known: readonly KnownName[] = []
 ): Machine[] {
   const claims = candidates.map(({ peer, name }) => ({ peer, name }))
   const peers = resolveName(text, [...known, ...claims])?.peers ?? []

@@ -30,7 +30,7 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
     handle(far)
     return near
   }
-  const projects: Record<string, object> = {
+  const projects: Record<string, { name: string; owner: string }> = {
     'her ci': { name: 'ci', owner: ANNA },
     'my ci': { name: 'ci', owner: ME },
     'his ci': { name: 'ci', owner: BEN }
@@ -49,7 +49,8 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
       peers: [],
       deputies: [],
       userOf: () => undefined,
-      peersOf: (owners: string[]) => (owners.includes(ANNA) ? ['her ci'] : []),
+      peersOf: (owners: string[]) =>
+        Object.keys(projects).filter((peer) => owners.includes(projects[peer]?.owner ?? '')),
       projectOf: (peer: string) => projects[peer]
     },
     ownerLink: { roster, checkMayInvite: () => {} },
@@ -96,6 +97,14 @@ test('contacts follow tokens, marks, bans and lost lists', async (t) => {
   t.deepEqual(node.banned, [ANNA, 'her ci', 'her ban'])
   noteRecovery(file, 'lost')
   t.is(node.contacts.confinedTo, ME)
+})
+
+test('a ban from a list of jobs finds the person, and never the owner', async (t) => {
+  const { node, people } = await open(t)
+  people.befriend('anna', { peer: ANNA, addrs: [] })
+  t.like(node.banUserOf('her ci'), { name: 'anna', peers: [ANNA, 'her ci'] })
+  t.like(node.banUserOf('his ci'), { name: BEN })
+  for (const peer of [ME, 'my ci', 'rented', 'owner']) t.throws(() => node.banUserOf(peer), { code: 'ERR_PERSON_OWN' })
 })
 
 test('an invitation makes friends of two machines, and of no third', async (t) => {
@@ -146,6 +155,7 @@ test('a ban or a reserved name refuses an invitation before it is used', async (
 test('a new friend cannot choose a name that a rule already allows', async (t) => {
   for (const [claimed, given] of Object.entries({
     ben: 'ben-2',
+    carl: 'carl-2',
     mine: 'mine-2',
     attested: 'attested-2',
     'a,b': 'friend'
@@ -153,6 +163,8 @@ test('a new friend cannot choose a name that a rule already allows', async (t) =
     const anna = await open(t, ANNA, undefined, { name: () => claimed })
     const { node, people } = await open(t, ME, anna.node)
     people.befriend('ben', { peer: BEN, addrs: [] })
+    people.befriend('carl', { peer: 'gone', addrs: [] })
+    people.remove('carl')
     t.is((await node.join(anna.node.invite('max', 1000))).name, given)
   }
 })

@@ -32,10 +32,10 @@ import { checkRule, DEFAULT_RULE, parseRule, storedRule } from './audience-rules
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
 import type { MemberNames } from './member-names.ts'
-import { claimAdvice, type KnownMachine, type Meaning, personsIn, resolveName } from './names.ts'
+import { claimAdvice, type KnownName, type Meaning, personsIn, resolveName } from './names.ts'
 import { Parties, type Party } from './parties.ts'
 import { type Ban, type Friend, isSameName, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
-import { machinesOfMember, type Managed } from './signed-names.ts'
+import { machinesOfMember, type Managed, memberAdvice } from './signed-names.ts'
 
 /** Each address makes the invitation longer. The best addresses come first. */
 const MAX_ADDRS = 2
@@ -199,11 +199,12 @@ export class PeopleNode {
   #uniqueName(claimedName: string, peer: PeerId): string {
     const { friends, bans, invitations } = this.view
     const members = this.#options.people.signedNames?.all ?? {}
+    const former = this.#options.people.removed.filter(({ peers }) => !peers.includes(peer))
     const taken = new Set([
       ...ONLY_KEYWORDS,
       ATTESTED,
       ...Object.values(members).flatMap((entry) => (entry === members[peer] ? [] : bareName(entry))),
-      ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))
+      ...[...friends, ...former, ...bans, ...invitations].map(({ name }) => nameKey(name))
     ])
     const requested = FRIEND_NAME.test(claimedName) ? claimedName : 'friend'
     for (let number = 2; ; number++) {
@@ -267,9 +268,50 @@ export class PeopleNode {
     const { people, guests, p2p } = this.#options
     // Her next deputy would have another peer ID.
     const user = guests.userOf(who) ?? who
-    const meaning = this.resolve(user === p2p.self ? who : user)
-    const advice = claimAdvice(meaning, 'run: swarm ban') ?? this.#membersAdvice
-    const ban = people.ban(meaning?.friend ?? meaning?.member ?? (user === p2p.self ? who : user), p2p.self, advice)
+    const target = user === p2p.self ? who : user
+    const { friend, member } = this.#personNamed(people.nameOf(target) ?? target) ?? {}
+    const advice = this.#adviceFor(target, 'run: swarm ban')
+    const ban =
+      friend === undefined
+        ? people.ban(member ?? target, p2p.self, { advice })
+        : people.ban(target, p2p.self, { advice, member })
+    return this.#withDependents(ban)
+  }
+
+  /** Bans the person whose machine, deputy or CI runner this is. @throws PeopleError own */
+  banUserOf(peer: PeerId): Ban {
+    const { people, p2p } = this.#options
+    if (peer === p2p.self || this.yourMachines.includes(peer))
+      throw new PeopleError(PeopleErrorCode.own, `this machine is yours; to ban it alone, run: swarm ban ${peer}`)
+    const user = this.#machineBehind(peer)
+    const member = people.signedNames?.current[user]
+    if (people.nameOf(user) === undefined) return this.ban(member ?? user)
+    // A friend may be a member under another name.
+    return this.#withDependents(people.ban(user, p2p.self, { member }))
+  }
+
+  /** The other nodes that work for this node's owner: her machines, deputies and CI runners. */
+  get yourMachines(): PeerId[] {
+    const { people, guests, ownTokens, p2p } = this.#options
+    const members = people.signedNames?.current
+    const machines = [
+      ...this.owners,
+      ...people.own,
+      ...ownTokens.machines.map(({ peer }) => peer),
+      ...machinesOfMember(members, members?.[p2p.self] ?? '')
+    ]
+    const guestPeers = guests.peersOf([p2p.self, ...machines]).filter((peer) => this.#machineBehind(peer) !== peer)
+    return [...new Set([...machines, ...guestPeers])].filter((peer) => peer !== p2p.self)
+  }
+
+  /** The machine that a deputy or CI runner works for. A person's machine is hers, whoever's key it has shown. */
+  #machineBehind(peer: PeerId): PeerId {
+    const { people, guests } = this.#options
+    const isPersons = (people.nameOf(peer) ?? people.signedNames?.all[peer]) !== undefined
+    return isPersons ? peer : (guests.projectOf(peer)?.owner ?? peer)
+  }
+
+  #withDependents(ban: Ban): Ban {
     return { ...ban, peers: [...new Set([...ban.peers, ...this.#dependentsOf(ban.peers)])] }
   }
 
@@ -310,9 +352,8 @@ export class PeopleNode {
         PeopleErrorCode.own,
         `this machine is yours by its join token; ban it, or run: swarm token revoke ${joined.token}`
       )
-    const { friend, member, peers } = this.resolve(who) ?? {}
-    const ofMember =
-      friend === undefined && member !== undefined ? peers?.filter((peer) => peer !== p2p.self) : undefined
+    const { member, peers } = this.#personNamed(who) ?? {}
+    const ofMember = member === undefined ? undefined : peers?.filter((peer) => peer !== p2p.self)
     if (isOwn) people.addOwn(who, ofMember)
     else people.removeOwn(who, ofMember)
   }
@@ -353,15 +394,19 @@ export class PeopleNode {
   }
 
   /** Every name of every machine, for `resolveName`. */
-  get known(): KnownMachine[] {
+  get known(): KnownName[] {
     const { people, members, machineNames, p2p } = this.#options
     const { friends, members: current = {} } = this.contacts
     // A removed member keeps her name, so that her ban can be lifted and no machine takes it.
     const present = new Set(Object.values(current))
     const removed = Object.entries(people.signedNames?.all ?? {}).filter(([, member]) => !present.has(member))
     const claims = [...members.all, ...(members.shown ?? []), ...(machineNames?.() ?? [])]
+    const friendNames = new Set(Object.values(friends))
+    const former = people.removed.filter(({ name }) => !friendNames.has(nameKey(name)))
     return [
       ...personsIn({ friends, members: { ...Object.fromEntries(removed), ...current } }),
+      ...former.flatMap(({ name: friend, peers }) => [{ friend }, ...peers.map((peer) => ({ peer, friend }))]),
+      ...this.view.invitations.map(({ name }) => ({ friend: name })),
       ...claims.flatMap(([peer, name]) => (peer === p2p.self ? [] : { peer, name })),
       ...p2p.peers().map(({ peer }) => ({ peer }))
     ]
@@ -369,27 +414,47 @@ export class PeopleNode {
 
   readonly resolve = (text: string): Meaning | undefined => resolveName(text, this.known)
 
-  /**
-   * Finds a friend or member, or takes a peer ID. A member's name is returned as `member:NAME`.
-   * @throws PeopleError with the code `unknown`, also for a name that a machine gave itself
-   */
-  findVerified(who: string): Party {
-    const meaning = this.resolve(who)
-    if (meaning?.by === 'id' || meaning?.by === 'person')
-      return { name: meaning.member ?? meaning.friend ?? who, peers: meaning.peers }
-    const advice = claimAdvice(meaning, 'use') ?? this.#membersAdvice ?? '`swarm friends` lists your friends'
-    throw new PeopleError(PeopleErrorCode.unknown, `no friend or member is named ${who}; ${advice}`)
+  /** Undefined for a former or invited friend: her name grants nothing, and no member inherits it. */
+  readonly #personNamed = (name: string): Meaning | undefined => {
+    const meaning = this.resolve(name)
+    if (meaning?.by !== 'person') return undefined
+    const { friend } = meaning
+    return friend === undefined || Object.values(this.contacts.friends).includes(friend) ? meaning : undefined
   }
 
-  get #membersAdvice(): string | undefined {
-    return this.#options.people.signedNames && '`swarm network members` lists the members'
+  /**
+   * Finds a friend or member, or takes a peer ID. A member's name is returned as `member:NAME`. `allow` has her entries
+   * for that setting, in which only a member's follows her to later machines.
+   * @throws PeopleError with the code `unknown`, also for a name that a machine gave itself
+   */
+  findVerified(who: string): Party & { allow: string[] } {
+    const meaning = this.resolve(who)
+    if (meaning?.by === 'id') return { name: who, peers: meaning.peers, allow: meaning.peers }
+    const { friend, member, peers } = this.#personNamed(who) ?? {}
+    if (peers === undefined) {
+      const problem =
+        meaning?.by === 'person' ? `you have no friend named ${who}` : `no friend or member is named ${who}`
+      const advice = this.#adviceFor(who, 'use') ?? '`swarm friends` lists your friends'
+      throw new PeopleError(PeopleErrorCode.unknown, `${problem}; ${advice}`)
+    }
+    const { friends } = this.contacts
+    const ofFriend = friend === undefined ? [] : peers.filter((peer) => friends[peer] === friend)
+    return { name: member ?? friend ?? who, peers, allow: member === undefined ? ofFriend : [member, ...ofFriend] }
+  }
+
+  /** What to do about a name that means no friend or member. */
+  #adviceFor(who: string, step: string): string | undefined {
+    const { signedNames } = this.#options.people
+    return (
+      memberAdvice(signedNames?.current, who) ??
+      claimAdvice(this.resolve(who), step) ??
+      (signedNames && '`swarm network members` lists the members')
+    )
   }
 
   /** In a managed network, the name of the member who has this machine, deputy or CI runner, even after her removal. */
   memberOf(peer: PeerId): string | undefined {
-    const { people, guests } = this.#options
-    const members = people.signedNames?.all ?? {}
-    const entry = members[peer] ?? members[guests.userOf(peer) ?? guests.projectOf(peer)?.owner ?? '']
+    const entry = this.#options.people.signedNames?.all[this.#machineBehind(peer)]
     return entry && bareName(entry)
   }
 
@@ -403,7 +468,7 @@ export class PeopleNode {
     const { people, guests } = this.#options
     const members = people.signedNames?.current ?? {}
     const runners = guests.peers.flatMap((peer) => {
-      const owner = members[guests.projectOf(peer)?.owner ?? '']
+      const owner = members[this.#machineBehind(peer)]
       return owner === undefined ? [] : [[peer, owner]]
     })
     return { ...Object.fromEntries(runners), ...members }
@@ -415,13 +480,7 @@ export class PeopleNode {
 
   /** Converts a typed `--only` value into the form that is stored. */
   storedRule(text: string): string {
-    // A rule from before a friend's removal must not come to allow a member of that name.
-    const wasFriend = (name: string): boolean =>
-      this.#options.people.removed.some((each) => isSameName(each.name, name))
-    return storedRule(text, (name) => {
-      const { friend, member } = this.resolve(name) ?? {}
-      return member !== undefined && friend === undefined && !wasFriend(name)
-    })
+    return storedRule(text, this.#personNamed)
   }
 
   /** Validates a typed `--only` value, and returns the form that is stored. @throws PeopleError badRule */

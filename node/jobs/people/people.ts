@@ -7,7 +7,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { bareName, isMemberEntry, nameKey } from '../../core/text/only.ts'
+import { isMemberEntry, nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import type { Party } from './parties.ts'
@@ -40,15 +40,20 @@ interface StoredInvitation extends OpenInvitation {
   usedBy?: PeerId
 }
 
+interface StoredBan extends Ban {
+  /** The `member:NAME` of a friend who was also a member when she was banned. */
+  member?: string
+}
+
 interface PeopleFile {
   friends: Friend[]
-  bans: Ban[]
+  bans: StoredBan[]
   invitations: StoredInvitation[]
   /** The machines that the owner has marked as their own. */
   own?: PeerId[]
   /** For a friend's machine, the providers that have joined with its tokens. */
   providers?: Record<PeerId, PeerId[]>
-  /** Removed friends, whose receipts keep their names. */
+  /** Former friends. Their receipts keep their names, and no member inherits one. */
   removed?: Party[]
   /** Absent until the owner has used a member's name. */
   memberNetworks?: NameBindings
@@ -153,15 +158,13 @@ export class People {
     return [...new Set(this.#bans().flatMap(({ peers }) => peers))]
   }
 
-  /** A member's ban also has the machines that were admitted after it, even if she was banned as a friend. */
+  /** A member's ban also has the machines that were admitted after it. */
   #bans(): Ban[] {
-    const members = this.signedNames?.current ?? {}
-    return this.#stored.bans.map((ban) => {
-      const isHers = (entry = ''): boolean => bareName(entry) === nameKey(ban.name)
-      const entry = isMemberEntry(ban.name) ? ban.name : ban.peers.map((peer) => members[peer]).find(isHers)
-      if (entry === undefined) return ban
-      return { ...ban, peers: [...new Set([...ban.peers, ...machinesOfMember(members, entry)])] }
-    })
+    const members = this.signedNames?.current
+    return this.#stored.bans.map(({ member, ...ban }) => ({
+      ...ban,
+      peers: [...new Set([...ban.peers, ...machinesOfMember(members, member ?? ban.name)])]
+    }))
   }
 
   get memberNetworks(): NameBindings {
@@ -301,7 +304,10 @@ export class People {
     const bans = this.#stored.bans.map((ban) =>
       ban.name === name ? { ...ban, peers: [...new Set([...ban.peers, machine.peer])] } : ban
     )
-    this.#save({ ...this.#stored, friends, bans, invitations })
+    const replaced = this.#ownerOf(machine.peer)
+    const isRenamed = replaced !== undefined && !friends.some((each) => each.name === replaced.name)
+    const removed = isRenamed ? { removed: this.#removedListWith(replaced) } : {}
+    this.#save({ ...this.#stored, friends, bans, invitations, ...removed })
     return friend
   }
 
@@ -344,18 +350,25 @@ export class People {
       .filter((each) => !earlier.includes(each))
       .map((each) => ({ ...each, peers: each.peers.filter((peer) => !peers.includes(peer)) }))
     const person = { name, peers: [...new Set([...earlier.flatMap((each) => each.peers), ...peers])] }
-    return [...others, person].filter((each) => each.peers.length > 0).slice(-MAX_FRIENDS)
+    return [...others, ...(peers.length > 0 ? [person] : [])].slice(-MAX_FRIENDS)
   }
 
   /**
    * Bans a friend or member with all their machines, or one machine by its peer ID.
    * @param advice what to do if `who` is unknown
+   * @param member the friend's `member:NAME`, if she is both
    * @throws PeopleError unknown, own
    */
-  ban(who: string, self: PeerId, advice?: string): Ban {
+  ban(
+    who: string,
+    self: PeerId,
+    { advice, member }: Partial<Record<'advice' | 'member', string | undefined>> = {}
+  ): Ban {
     const { name, peers } = this.#partyToBan(who, self, advice)
     const existing = this.#stored.bans.find((each) => each.name === name)
-    const ban = existing ?? { name, peers, sinceAt: this.#options.now() }
+    const ban: StoredBan = { ...(existing ?? { name, peers, sinceAt: this.#options.now() }) }
+    // The owner's other machine may be her friend, under her own name.
+    if (member !== undefined && !this.acceptMember(member).includes(self)) ban.member = member
     const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
     const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, name))
     this.#save({ ...this.#stored, bans, invitations })
@@ -377,7 +390,8 @@ export class People {
 
   /** @throws PeopleError unknown */
   unban(who: string): Ban {
-    const ban = this.#banOf(who)
+    const asFriend = this.#stored.bans.find(({ member }) => member === nameKey(who))
+    const ban = this.#banOf(who) ?? (asFriend && this.#banOf(asFriend.name))
     if (ban === undefined) {
       const names = this.#stored.bans.map(({ name }) => name).join(', ')
       throw new PeopleError(PeopleErrorCode.unknown, `${who} is not banned${names === '' ? '' : `; banned: ${names}`}`)

@@ -24,7 +24,8 @@ export const PeopleSchema = z.object({
   friendsProviders: z
     .record(z.string(), z.string())
     .optional()
-    .describe("the machines and pools of friends' join tokens: the friend's name for each peer ID")
+    .describe("the machines and pools of friends' join tokens: the friend's name for each peer ID"),
+  yourMachines: z.array(z.string()).optional().describe('your other machines, deputies and CI runners')
 })
 
 /** The result of banning a user. */

@@ -40,6 +40,19 @@ test("a member's ban covers her later machines, until it is lifted", async (t) =
   t.deepEqual(people.banned, [])
 })
 
+test("a friend's ban covers her machines as a member only if she was one then", async (t) => {
+  const lab = networkOf('aaaaaaaa00', { me: 'olga', a1: 'anna', b1: 'ben' })
+  const people = open(await scratch(t), lab)
+  people.befriend('anna', { peer: 'a1', addrs: [] })
+  people.befriend('ben', { peer: 'b1', addrs: [] })
+  people.ban('anna', 'me', { member: 'member:anna' })
+  people.ban('ben', 'me')
+  lab.roll = networkOf(lab.id, { me: 'olga', a1: 'anna', a2: 'anna', b1: 'ben', b2: 'ben' }).roll
+  t.deepEqual(people.banned, ['a1', 'a2', 'b1'])
+  people.unban('member:anna')
+  t.deepEqual(people.banned, ['b1'])
+})
+
 test('a ban that means nobody, or oneself, is refused with advice', async (t) => {
   const dir = await scratch(t)
   const people = open(dir, networkOf('aaaaaaaa00', { me: 'olga', a1: 'anna' }))

@@ -68,7 +68,7 @@ function FriendRow({ friend, isBanned }: { friend: Friend; isBanned: boolean }):
             request={['DELETE', `people/friends/${encodeURIComponent(name)}`]}
           >
             After this, <UntrustedText>{name}</UntrustedText> can run jobs here only if this machine accepts jobs from
-            everyone.
+            everyone, or from that person as a member.
           </ConfirmButton>
         </LocalOnly>
       </OwnerActions>

@@ -1,6 +1,5 @@
 /** The members and open invitations of a managed network. */
 import type { JSX } from 'preact'
-import { MEMBER_PREFIX } from '../../../core/text/only.ts'
 import type { MembersView } from '../../../jobs/members/schema.ts'
 import { OUTDATED_MEMBERS_WARNING } from '../../format/machines.ts'
 import { capitalised } from '../../format/text.ts'
@@ -33,7 +32,7 @@ export function Members(): JSX.Element {
             <span title={peer}>{shortPeer(peer)}</span>,
             dateTime(admittedAt),
             <UntrustedText>{byName}</UntrustedText>,
-            <OwnerActions person={{ requester: peer, knownAs: MEMBER_PREFIX + name }} />
+            <OwnerActions person={{ requester: peer, knownAs: name }} />
           ]}
         />
       </Card>

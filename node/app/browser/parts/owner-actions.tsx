@@ -1,7 +1,7 @@
 /** The buttons beside a job or a person. Every list takes them from here, so that all offer the same. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useContext } from 'preact/hooks'
-import { isMemberEntry, MEMBER_PREFIX } from '../../../core/text/only.ts'
+import { isMemberEntry } from '../../../core/text/only.ts'
 import type { Ban } from '../../../jobs/people/people.ts'
 import type { WorkloadRow } from '../../../workloads/list/rows.ts'
 import { shortPeer } from '../../format/units.ts'
@@ -28,15 +28,10 @@ export function personText({ friend, knownAs, requester }: Person): string {
   return friend ?? knownAs ?? shortPeer(requester)
 }
 
-/** Never a name that the machine has given itself. */
-function nameToBan({ friend, knownAs = '', requester }: Person): string {
-  return friend ?? (isMemberEntry(knownAs) ? knownAs : requester)
-}
-
-export function banOf(person: Person, bans: readonly Ban[]): Ban | undefined {
-  return (
-    bans.find(({ name }) => name === nameToBan(person)) ?? bans.find(({ peers }) => peers.includes(person.requester))
-  )
+/** A ban lists a person's own machines, so her deputy is found by her name. */
+export function banOf({ friend, knownAs = '', requester }: Person, bans: readonly Ban[]): Ban | undefined {
+  const verifiedName = friend ?? (isMemberEntry(knownAs) ? knownAs : requester)
+  return bans.find(({ name }) => name === verifiedName) ?? bans.find(({ peers }) => peers.includes(requester))
 }
 
 /** What the owner of this machine can do: stop or refuse a job, and ban or unban a person. */
@@ -69,9 +64,8 @@ function EndHostedJob({ job, name = job, isQueued = false }: HostedJob): JSX.Ele
 }
 
 function BanOrUnban({ person }: { person: Person }): JSX.Element | null {
-  const { peer, member, people } = useContext(ViewerContext)
-  const who = nameToBan(person)
-  if (person.requester === peer || (member !== undefined && who === MEMBER_PREFIX + member)) return null
+  const { peer, people } = useContext(ViewerContext)
+  const who = person.requester
   const name = personText(person)
   const ban = banOf(person, people.data?.bans ?? [])
   if (ban !== undefined)
@@ -80,12 +74,13 @@ function BanOrUnban({ person }: { person: Person }): JSX.Element | null {
         Unban
       </Button>
     )
+  if (who === peer || people.data?.yourMachines?.includes(who) === true) return null
   return (
     <ConfirmButton
       button="Ban"
       of={name}
       title="Ban this user?"
-      request={['POST', 'people/bans', { who, endJobs: true }]}
+      request={['POST', 'people/bans', { who, wholePerson: true, endJobs: true }]}
     >
       <UntrustedText>{name}</UntrustedText> can no longer run jobs on this machine. Their running jobs will be stopped.
     </ConfirmButton>

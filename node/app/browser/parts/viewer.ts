@@ -5,8 +5,6 @@ import type { Live } from '../api.tsx'
 
 export interface Viewer {
   peer: string
-  /** Her name in a managed network. */
-  member?: string | undefined
   people: Live<PeopleView>
 }
 

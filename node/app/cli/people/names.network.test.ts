@@ -1,6 +1,7 @@
 /** Every command that takes a person or a machine, with every kind of name, in one lab. */
 import test, { type ExecutionContext } from 'ava'
 import { audienceOf } from '../../../../protocol/requester/audience.ts'
+import { configFileOf, readConfigFile } from '../../../core/config/index.ts'
 import { swarmVersion } from '../../../core/installation.ts'
 import { saveShownName } from '../../../core/networks/networks.ts'
 import { publicName } from '../../../core/text/public-name.ts'
@@ -14,6 +15,8 @@ import { userTotals } from '../../format/queue.ts'
 import { apiClient, responseJson } from '../../http/client.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
+import { agentOnly } from '../../mcp/privacy.ts'
+import type { Session } from '../../mcp/session.ts'
 import { withStricterOnly } from '../../submit/job/own-rule.ts'
 import { makePlace, swarm } from '../_harness.ts'
 
@@ -73,7 +76,8 @@ test.serial('a name means the same person or machine in every command', async (t
     'provider set --allow': async (who) => {
       await clearAllowed()
       const { settings } = await responseJson(api.provider.$patch({ json: { allow: [who] } }))
-      return settings.allow.flatMap((entry) => (entry === anna.peer ? [] : anna.people.findVerified(entry).peers))
+      const others = settings.allow.filter((entry) => entry !== anna.peer)
+      return [...new Set(others.flatMap((entry) => anna.people.findVerified(entry).peers))]
     },
     'ban and unban': async (who) => {
       await responseJson(api.people.bans.$post({ json: { who, endJobs: false } }))
@@ -150,6 +154,89 @@ test.serial('a name means the same person or machine in every command', async (t
   })
   const forFriend = await submit(withStricterOnly({ only: 'benny' }, 'friends', 'job.yaml').only)
   t.like(await anna.wait(forFriend.job), { restrictedBy: ['--only benny'] })
+
+  // A typed name is compared with `member:NAME` by what it means.
+  const session = { client: async () => api } as Session
+  const ofAgent = async (only: string, setting: string): Promise<string | undefined> => {
+    anna.people.only = setting
+    return await agentOnly(session, only)
+  }
+  const comparisons: Array<[typed: string, other: string, expected: SwarmNode[] | RegExp]> = [
+    ['carl', 'member:carl', [carl1, carl2]],
+    ['carl', 'friends,member:carl', [carl1, carl2]],
+    ['member:carl', 'member:carl,member:eve', [carl1, carl2]],
+    ['eve', 'member:carl', /conflicts|may allow others/],
+    ['benny', 'member:benny', /conflicts/]
+  ]
+  const allowedByTyped = (only: string | undefined): string[] => allowedBy(anna.people.checkRule(only ?? ''))
+  const ofStep = (only: string, step: string): string[] => allowedByTyped(withStricterOnly({ only }, step, 'step').only)
+  for (const [typed, other, expected] of comparisons) {
+    await check(`agent ${typed} in ${other}`, async () => allowedByTyped(await ofAgent(typed, other)), expected)
+    await check(`--only ${typed}, step ${other}`, async () => ofStep(typed, other), expected)
+    await check(`--only ${other}, step ${typed}`, async () => ofStep(other, typed), expected)
+  }
+  anna.people.only = 'anyone'
+
+  // A repeated job keeps the meaning that the name had.
+  const first = await anna.submit(
+    await network.submission(undefined, {
+      needs: { ...needs, nodes: 1 },
+      only: 'ben',
+      recipe: { flags: { only: 'ben' }, without: [] }
+    })
+  )
+  await anna.wait(first.job)
+  t.is((await anna.submission(first.job)).flags.only, 'member:ben')
+
+  const befriend = async (name: string, machine: SwarmNode): Promise<unknown> =>
+    await machine.people.join(anna.people.invite(name, Date.now() + DAY_MS))
+  const checkPerson = async (who: string, expected: SwarmNode[] | RegExp, state: string): Promise<void> => {
+    for (const [command, act] of Object.entries(forPerson))
+      await check(`${command} ${who}, ${state}`, () => act(who), expected)
+  }
+  const bannedBy = async (who: string, wholePerson = false): Promise<string[]> => {
+    const { ban } = await responseJson(api.people.bans.$post({ json: { who, endJobs: false, wholePerson } }))
+    const { banned } = anna.people.contacts
+    anna.people.unban(ban.name)
+    return [...banned]
+  }
+  await check('the dashboard bans a member', () => bannedBy(carl2.peer, true), [carl1, carl2])
+  t.is((await api.provider.$patch({ json: { allow: ['nobody'] } })).status as number, 400)
+
+  await befriend('carl', carl1)
+  await checkPerson('carl', [carl1, carl2], 'a friend and a member')
+  await check('an agent stays within a friend', async () => allowedByTyped(await ofAgent('carl', 'carl')), [carl1])
+  anna.people.only = 'anyone'
+
+  await clearAllowed()
+  await cli('provider', 'set', '--allow', 'carl')
+  t.regex((await cli('provider', 'set', '--disallow', 'carl')).stderr, /still be allowed by the entry friends/)
+  const dataDir = (await anna.status()).dataDir
+  await responseJson(api.provider.$patch({ json: { allow: ['me', 'carl'], save: true } }))
+  t.regex((await cli('friend', 'remove', 'carl')).stderr, /no longer accepted/)
+  t.deepEqual(anna.provider.view().settings.allow, [anna.peer, 'me'])
+  t.deepEqual(readConfigFile(configFileOf(dataDir)).allow, ['me'])
+  const toMember = /no friend.*use member:/
+  await checkPerson('member:carl', [carl1, carl2], 'a former friend')
+  const { 'own add and remove': _, 'ban and unban': banned, ...granting } = forPerson
+  for (const act of [banned!, ...Object.values(granting)]) await check('a former friend', () => act('carl'), toMember)
+
+  anna.people.invite('eve', Date.now() + DAY_MS)
+  for (const act of Object.values(granting)) await check('an invited friend', () => act('eve'), toMember)
+  await check('ban an invited friend', () => bannedBy('eve'), [])
+  t.deepEqual(anna.people.view.invitations, [])
+
+  for (const name of ['eve', 'charles']) await befriend(name, carl1)
+  await check('a renamed friend', () => forPerson.only!('eve'), toMember)
+  await responseJson(api.provider.$patch({ json: { allow: ['member:carl'] } }))
+  t.regex((await cli('friend', 'remove', 'charles')).stderr, /still accepts jobs from member:carl/)
+  await check('a renamed and removed friend', () => forPerson.only!('eve'), toMember)
+
+  const laptop = await join('anna', 'requester', 'laptop')
+  await join('anna', 'requester', 'desktop')
+  await befriend('anna', laptop)
+  for (const who of [laptop.peer, 'anna']) await check("one's own laptop", () => bannedBy(who), [laptop])
+  await check("the dashboard bans none of one's own", () => bannedBy(laptop.peer, true), /this machine is yours/)
 
   // A new friend is named after her machine, but never like another member.
   const friend = await anna.people.join(eve1.people.invite('anna', Date.now() + DAY_MS))

@@ -15,11 +15,13 @@ import { balanceText } from '../../format/earnings.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime } from '../../format/units.ts'
 import type { NetworkTarget } from '../network/enter.ts'
+import { acceptedBy } from '../own-node/status.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { time } from '../../submit/job/values.ts'
 import { pastedToken } from '../../../core/text/pasted.ts'
+import { entryAllowing } from '../provider/allowing.ts'
 import { warnOfRunningJobs } from './running-jobs.ts'
 
 interface JoinFlags {
@@ -202,7 +204,14 @@ export async function removeFriend(invocation: Invocation<object>): Promise<void
   const { unpaid: allUnpaid } = await responseJson(client.earnings.$get())
   const unpaid = allUnpaid.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
   if (output.json) return printJson(output, { ...friend, unpaid })
-  output.err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
+  const { settings, strangersRefused } = await responseJson(client.provider.$get())
+  const machines = friend.machines.map(({ peer }) => peer)
+  const cover = await entryAllowing(client, acceptedBy(settings.allow, strangersRefused), machines)
+  output.err.line(
+    cover === undefined
+      ? `jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`
+      : `${plain(friend.name)} is no longer a friend, but this machine still accepts jobs from ${plain(cover)}; see \`swarm ban\``
+  )
   for (const { month, name, totals } of unpaid) {
     const who = FRIEND_NAME.test(name) ? name : `'${name}'`
     output.err.line(

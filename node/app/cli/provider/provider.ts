@@ -6,7 +6,6 @@ import {
   ALLOWED,
   allowedEntry,
   changeAllowed,
-  entriesOfPerson,
   EVERYBODY,
   FRIENDS,
   isPersonName,
@@ -25,6 +24,7 @@ import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
+import { entryAllowing } from './allowing.ts'
 import { acceptedBy, allowText, nodeOfferFields } from '../own-node/status.ts'
 import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
@@ -81,7 +81,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     previousStatus === undefined
       ? savedPatch
       : await readPatch(flags, previousStatus.provider.settings.allow, previousStatus.peer)
-  checkMembers(flags, saved.allow, previousStatus?.provider.settings.allow)
+  checkMembers(typed, saved.allow, previousStatus?.provider.settings.allow)
+  if (client !== undefined) await checkDisallowed(flags, patch.allow ?? [], client)
   const file = configFileOf(node.dataDir)
   // The sandbox, the running node and the config file are changed in sequence, so validate the later steps first.
   checkConfigPatch(file, savedOffer(savedPatch))
@@ -152,13 +153,29 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
 
 /** Replaces persons' names in `--allow` and `--disallow` by the entries that are saved. */
 async function withNamesLookedUp<Flags extends ProviderFlags>(flags: Flags, client: ApiClient): Promise<Flags> {
-  const entriesOf = async (who: string): Promise<readonly string[]> =>
-    isPersonName(who)
-      ? entriesOfPerson(await responseJson(client.people.names[':who'].$get({ param: { who } })))
-      : [who]
-  const lookUp = async (words: string[] | undefined): Promise<string[] | undefined> =>
-    words && (await Promise.all(commaList(words.join(',')).map(entriesOf))).flat()
-  return { ...flags, allow: await lookUp(flags.allow), disallow: await lookUp(flags.disallow) }
+  const lookUp = async (words: string[] | undefined, isRemoved: boolean): Promise<string[] | undefined> => {
+    const entriesOf = async (who: string): Promise<string[]> => {
+      if (!isPersonName(who)) return [who]
+      const { allow, peers } = await responseJson(client.people.names[':who'].$get({ param: { who } }))
+      // Her machines may also be listed one by one.
+      return isRemoved ? [...new Set([...allow, ...peers])] : allow
+    }
+    return words && (await Promise.all(commaList(words.join(',')).map(entriesOf))).flat()
+  }
+  return { ...flags, allow: await lookUp(flags.allow, false), disallow: await lookUp(flags.disallow, true) }
+}
+
+/** Refuses a `--disallow` after which the same jobs would still be accepted. */
+async function checkDisallowed({ disallow = [] }: ProviderFlags, allow: string[], client: ApiClient): Promise<void> {
+  const removed = readAllowed('--disallow', disallow).filter((entry) => entry !== FRIENDS && entry !== EVERYBODY)
+  for (const entry of removed) {
+    const cover = await entryAllowing(client, allow, [entry])
+    if (cover !== undefined)
+      throw new UsageError(
+        `--disallow: ${entry} would still be allowed by the entry ${cover}`,
+        `disallow that as well, or run: swarm ban ${entry}`
+      )
+  }
 }
 
 async function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Promise<Patch> {
@@ -234,14 +251,18 @@ function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
  * @param running the allowlist of the running node, if there is one
  */
 function checkMembers(flags: ProviderFlags, saved: readonly string[], running: readonly string[] | undefined): void {
-  const added = readAllowed('--allow', flags.allow ?? []).find(isMemberEntry)
+  const membersIn = (words: string[] = []): string[] =>
+    commaList(words.join(','))
+      .flatMap((word) => allowedEntry(word) ?? [])
+      .filter(isMemberEntry)
+  const [added] = membersIn(flags.allow)
   if (added !== undefined && running === undefined)
     throw new UsageError(
       `--allow: only a running node can look up ${added}`,
       'run `swarm start`, then repeat the command'
     )
-  const unlisted = readAllowed('--disallow', flags.disallow ?? []).find(
-    (entry) => isMemberEntry(entry) && !saved.includes(entry) && running?.includes(entry) !== true
+  const unlisted = membersIn(flags.disallow).find(
+    (entry) => !saved.includes(entry) && running?.includes(entry) !== true
   )
   if (unlisted !== undefined)
     throw new UsageError(

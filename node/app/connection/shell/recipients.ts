@@ -1,7 +1,7 @@
 /** Finds who may receive a job, in the terms that consent remembers. */
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { commaList } from '../../../core/text/comma-list.ts'
-import { ANYONE, defaultOnly, nameKey, othersText, withoutFriendPrefix } from '../../../core/text/only.ts'
+import { ANYONE, defaultOnly, nameKey, othersText, unmarked } from '../../../core/text/only.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Audience } from '../../submit/shell/consent.ts'
 import type { NodeLocation } from '../connect.ts'
@@ -32,7 +32,7 @@ export async function recipientsOf(
     ...(node.config.projectKey === undefined ? [] : ['the machines of your project key'])
   ]
   const friendNames = [...friends.map(({ name }) => name), ...groups]
-  const words = commaList(rule || defaultOnly(network, networkMark !== undefined)).map(withoutFriendPrefix)
+  const words = commaList(rule || defaultOnly(network, networkMark !== undefined)).map(unmarked)
   const names = words.flatMap((word) => {
     const key = ownValue(friendsProviders, word) ?? nameKey(word)
     if (key === 'mine') return []

@@ -1,5 +1,7 @@
 /** Routes under `/v1/people`: friends, bans, the user's own machines, project keys and join tokens. */
 import { Hono } from 'hono'
+import { configFileOf, loadConfig, patchConfigFile } from '../../../core/config/index.ts'
+import { shownValue } from '../../../core/config/options.ts'
 import { resolveName } from '../../../jobs/people/names.ts'
 import { isSameName } from '../../../jobs/people/people.ts'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
@@ -14,10 +16,14 @@ import {
 } from '../../schema/people.ts'
 import { accept } from '../validate.ts'
 
-export function peopleRoutes({ node, services }: ApiContext) {
+export function peopleRoutes(context: ApiContext) {
+  const { node, services } = context
   const who = accept('param', WhoParam)
   return new Hono()
-    .get('/', (c) => c.json(node.people.view))
+    .get('/', (c) => {
+      const { view, yourMachines } = node.people
+      return c.json({ ...view, ...(yourMachines.length > 0 && { yourMachines }) })
+    })
     .get('/names/:who', who, (c) => c.json(node.people.findVerified(c.req.valid('param').who)))
     .post('/invitations', accept('json', FriendInviteSchema), (c) => {
       const { name, expiresAt } = c.req.valid('json')
@@ -28,10 +34,16 @@ export function peopleRoutes({ node, services }: ApiContext) {
       const { invitation, name } = c.req.valid('json')
       return c.json(await node.people.join(invitation, name), 201)
     })
-    .delete('/friends/:who', who, (c) => c.json(node.people.removeFriend(c.req.valid('param').who)))
+    .delete('/friends/:who', who, async (c) => {
+      const name = c.req.valid('param').who
+      // First, so that the request can be repeated if config.json cannot be written.
+      if (node.people.view.friends.some((friend) => isSameName(friend.name, name)))
+        await disallow(context, node.people.findVerified(name).allow)
+      return c.json(node.people.removeFriend(name))
+    })
     .post('/bans', accept('json', BanSchema), async (c) => {
       const request = c.req.valid('json')
-      const ban = node.people.ban(request.who)
+      const ban = request.wholePerson === true ? node.people.banUserOf(request.who) : node.people.ban(request.who)
       const isOfMember = (name: string): boolean => resolveName(name, node.people.known)?.member === ban.name
       const isBannedKey = ({ name, node: peer = '' }: KeyView): boolean =>
         isSameName(name, ban.name) || isOfMember(name) || ban.peers.includes(peer)
@@ -60,4 +72,17 @@ export function peopleRoutes({ node, services }: ApiContext) {
     .post('/tokens', accept('json', TokenCreateSchema), (c) => c.json(node.tokens.create(c.req.valid('json')), 201))
     .delete('/tokens/:who', who, async (c) => c.json(await node.tokens.revoke(c.req.valid('param').who)))
     .delete('/bans/:who', who, (c) => c.json(node.people.unban(c.req.valid('param').who)))
+}
+
+/** Removes entries from the running node's allowlist and from the saved one, which may differ. */
+async function disallow({ node, settings }: ApiContext, entries: readonly string[]): Promise<void> {
+  const isKept = (entry: string): boolean => !entries.includes(entry)
+  const { dataDir } = await node.status()
+  const saved = loadConfig({ dataDir }, {}).config.allow
+  if (!saved.every(isKept)) patchConfigFile(configFileOf(dataDir), { allow: saved.filter(isKept) })
+  const running = node.provider.view().settings.allow
+  if (running.every(isKept)) return
+  const allow = running.filter(isKept)
+  await node.provider.set({ allow })
+  for (const row of settings) if (row.key === 'allow') row.value = shownValue('allow', allow)
 }

@@ -2,11 +2,13 @@
 import { Hono } from 'hono'
 import { checkConfigPatch, configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { omitUndefined } from '../../../core/given.ts'
-import { entriesOfPerson, isPersonName } from '../../../core/offering/allowed.ts'
+import { isPersonName } from '../../../core/offering/allowed.ts'
+import { PeopleError } from '../../../jobs/people/errors.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { parseSetting } from '../../../core/config/setting.ts'
 import { shownValue } from '../../../core/config/options.ts'
 import type { ApiContext } from '../context.ts'
+import { ApiError } from '../../schema/errors.ts'
 import { ProviderQuerySchema } from '../../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../../schema/status.ts'
 import { Needs } from '../../schema/common.ts'
@@ -15,6 +17,14 @@ import { quoteOf } from '../quote.ts'
 import { accept, check } from '../validate.ts'
 
 export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
+  const entriesOf = (word: string): string[] => {
+    try {
+      return isPersonName(word) ? node.people.findVerified(word).allow : [word]
+    } catch (cause) {
+      if (!(cause instanceof PeopleError)) throw cause
+      throw new ApiError(400, 'ERR_BAD_REQUEST', `allow: ${cause.message}`, '', { cause })
+    }
+  }
   return new Hono()
     .post('/providers/search', accept('json', ProviderQuerySchema), async (c) => {
       const { needs, limit, measure } = c.req.valid('json')
@@ -43,7 +53,6 @@ export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
     .get('/provider', (c) => c.json(node.provider.view()))
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
       const { save, allow, ...others } = c.req.valid('json')
-      const entriesOf = (word: string) => (isPersonName(word) ? entriesOfPerson(node.people.findVerified(word)) : word)
       const patch = { ...others, ...(allow && { allow: allow.flatMap(entriesOf) }) }
       const changed = savedOffer(patch)
       const file = save === true ? configFileOf((await node.status()).dataDir) : undefined

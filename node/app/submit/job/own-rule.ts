@@ -2,7 +2,7 @@
  * `--only` limits the providers that may run a job. The flag applies to all jobs of a file, so it must not loosen the
  * `only` rule of a single job.
  */
-import { keptWithin, stricterOf } from '../../../core/text/only.ts'
+import { keptWithin } from '../../../core/text/only.ts'
 import { UsageError } from '../../command/errors.ts'
 
 /**
@@ -15,8 +15,8 @@ export function withStricterOnly<F extends { only?: string | undefined }>(
   label: string
 ): F {
   if (flags.only === undefined || jobRule === undefined) return flags
-  const only = stricterOf(flags.only, String(jobRule))
+  const only = keptWithin(flags.only, String(jobRule)) ?? keptWithin(String(jobRule), flags.only)
   if (only === undefined)
     throw new UsageError(`${label}: ${jobRule} conflicts with --only ${flags.only}`, 'change or remove one of them')
-  return { ...flags, only: keptWithin(only, only === flags.only ? String(jobRule) : flags.only) }
+  return { ...flags, only }
 }
