@@ -32,6 +32,10 @@ for (const [from, to] of ranges.filter((_, at) => at % 3 === 0)) {
   })
 }
 
+test('an ended lease agrees to no longer term, and a stalled disk bills no time beyond the term', (t) => {
+  for (const seed of [484, 770, 1120, 1931]) runSeed(t, seed, true)
+})
+
 test('the same seed gives the same run', (t) => {
   const one = runSeed(t, 7, true)
   const two = runSeed(t, 7, true)

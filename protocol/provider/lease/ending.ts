@@ -25,7 +25,7 @@ import {
 } from '../../messages/messages.ts'
 import { extractSpeedNote, recordSpeedNotes } from '../speed-notes.ts'
 import { reportIntroductionUse, ledgerValueOfUsage } from '../introductions.ts'
-import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
+import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, termOf, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
@@ -133,7 +133,9 @@ function usageOf(transition: Transition, row: LeaseRow): Usage {
   const elapsed = monoMs - (row.startedMono ?? monoMs)
   const startedAt = row.startedAt ?? transition.at.wallMs
   const { unitMs: signedUnitMs } = row.renewals
-  const unitMs = Math.min(elapsedUnitMs(transition, row), signedUnitMs + maxUnsignedUnitMs(transition, row))
+  // A stalled disk can delay the timer of the term, and the requester would dispute that time.
+  const termUnitMs = Math.max(signedUnitMs, row.grant.units.length * termOf(row))
+  const unitMs = Math.min(elapsedUnitMs(transition, row), signedUnitMs + maxUnsignedUnitMs(transition, row), termUnitMs)
   return { startedAt, endedAt: startedAt + elapsed, unitMs, signedUnitMs }
 }
 

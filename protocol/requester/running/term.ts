@@ -8,7 +8,6 @@ import { JobState } from '../job-states.ts'
 import { isPaid } from '../payment/accounts.ts'
 import type { JobLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { presentMembers } from './amendment.ts'
 import { memberTimeMs, sinceCommitMs } from './receipts.ts'
 
 export type TermObstacle = 'not-started' | 'ending' | 'paid' | 'not-longer'
@@ -41,7 +40,7 @@ export function repeatTermAsk(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (job.state !== JobState.running || gang?.termAsk === undefined) return
   const { number, termMs, isSettled } = gang.termAsk
-  const silent = unansweredMembers(transition.live(job.job), job, gang)
+  const silent = unansweredMembers(transition.live(job.job), gang)
   for (const member of silent) {
     const ask = { job: job.job, attempt: job.attempt, epoch: member.epoch, number }
     transition.send(member.peer, {
@@ -53,9 +52,10 @@ export function repeatTermAsk(transition: Transition, job: Job): void {
   if (silent.length === 0 && isSettled !== true) settleTerm(transition, job, gang, termMs)
 }
 
-/** The members whose answer to the latest TermAsk is missing. */
-export function unansweredMembers({ termAnswers = {} }: JobLive, job: Job, gang: Gang): GangMember[] {
-  return presentMembers(job, gang).filter(({ peer, epoch }) => {
+/** The members whose answer to the latest TermAsk is missing. One whose lease has ended will end the attempt. */
+export function unansweredMembers({ termAnswers = {} }: JobLive, gang: Gang): GangMember[] {
+  const needed = gang.members.filter(({ peer }) => peer === gang.driver || gang.lost?.[peer] === undefined)
+  return needed.filter(({ peer, epoch }) => {
     const answer = termAnswers[peer]
     return answer?.epoch !== epoch || answer.number !== gang.termAsk?.number
   })
@@ -86,5 +86,5 @@ export function onTermAnswer(transition: Transition, { from, body }: Signed<Term
   }
   const termAnswers = { ...transition.live(job.job).termAnswers, [from]: { epoch, number } }
   transition.updateLive(job.job, { termAnswers })
-  if (unansweredMembers(transition.live(job.job), job, gang).length === 0) repeatTermAsk(transition, job)
+  if (unansweredMembers(transition.live(job.job), gang).length === 0) repeatTermAsk(transition, job)
 }

@@ -104,7 +104,7 @@ function notExtended(job: Job, reason: string): NodeError {
 function unconfirmed(state: RequesterState, asked: Job): NodeError {
   const job = state.jobs[asked.job] ?? asked
   const gang = gangOf(job)
-  const silent = gang === undefined ? [] : unansweredMembers(liveOf(state, job.job), job, gang)
+  const silent = gang === undefined ? [] : unansweredMembers(liveOf(state, job.job), gang)
   const names = silent.map(({ name }) => name).join(', ')
   return notExtended(
     job,
