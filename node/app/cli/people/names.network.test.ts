@@ -208,6 +208,11 @@ test.serial('a name means the same person or machine in every command', async (t
   await check('an agent stays within a friend', async () => allowedByTyped(await ofAgent('carl', 'carl')), [carl1])
   anna.people.only = 'anyone'
 
+  await cli('ban', 'ben')
+  for (const who of ['ben', ben.peer])
+    t.regex((await cli('provider', 'set', '--allow', who)).stderr, /is banned[^]*swarm unban member:ben/)
+  await cli('unban', 'ben')
+
   await clearAllowed()
   await cli('provider', 'set', '--allow', 'carl')
   t.regex((await cli('provider', 'set', '--disallow', 'carl')).stderr, /still be allowed by the entry friends/)

@@ -1,6 +1,8 @@
-/** Finds out why somebody's jobs are accepted, so that no command reports an end of her access that is none. */
+/** Finds out whose jobs are accepted, so that no command reports a change of access that is none. */
 import { EVERYBODY, FRIENDS, servesFriends } from '../../../core/offering/allowed.ts'
 import { isMemberEntry } from '../../../core/text/only.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain, shellWord } from '../../format/text.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 
 /** The first entry of `allow` that covers one of these machines or members. */
@@ -17,6 +19,21 @@ export async function entryAllowing(
   if (isFriend && servesFriends(allow)) return FRIENDS
   for (const entry of allow) if ((await machinesOf(client, entry)).some((peer) => peers.includes(peer))) return entry
   return undefined
+}
+
+/** A ban overrides the list, so allowing a banned person would change nothing. */
+export async function checkNotBanned(client: ApiClient, entries: readonly string[]): Promise<void> {
+  if (entries.length === 0) return
+  const { bans } = await responseJson(client.people.$get())
+  for (const entry of entries) {
+    const machines = await machinesOf(client, entry)
+    const ban = bans.find(({ peers }) => machines.length > 0 && machines.every((peer) => peers.includes(peer)))
+    if (ban !== undefined)
+      throw new UsageError(
+        `--allow: ${plain(ban.name)} is banned`,
+        `first run: swarm unban ${shellWord(plain(ban.name))}`
+      )
+  }
 }
 
 async function machinesOf(client: ApiClient, who: string): Promise<string[]> {

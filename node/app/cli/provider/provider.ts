@@ -24,7 +24,7 @@ import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
-import { entryAllowing } from './allowing.ts'
+import { checkNotBanned, entryAllowing } from './allowing.ts'
 import { acceptedBy, allowText, nodeOfferFields } from '../own-node/status.ts'
 import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
@@ -83,6 +83,7 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       : await readPatch(flags, previousStatus.provider.settings.allow, previousStatus.peer)
   checkMembers(typed, saved.allow, previousStatus?.provider.settings.allow)
   if (client !== undefined) await checkDisallowed(flags, patch.allow ?? [], client)
+  if (client !== undefined) await checkNotBanned(client, readAllowed('--allow', flags.allow ?? []))
   const file = configFileOf(node.dataDir)
   // The sandbox, the running node and the config file are changed in sequence, so validate the later steps first.
   checkConfigPatch(file, savedOffer(savedPatch))
