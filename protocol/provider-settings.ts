@@ -132,6 +132,11 @@ export function maxTermOf({ maxTermMs, limits }: ProviderSettings, requester: Pe
   return limits?.exempt.includes(requester) === true ? (limits.ownersMaxTermMs ?? maxTermMs) : maxTermMs
 }
 
+/** Whether `maxTermOf` is the network's limit, and not the owner's. */
+export function hasNetworkTerm({ limits }: ProviderSettings, requester: PeerId): boolean {
+  return limits?.ownersMaxTermMs !== undefined && !limits.exempt.includes(requester)
+}
+
 export function limitsGpus({ limits }: ProviderSettings): boolean {
   return limits?.gpus !== undefined || Object.values(limits?.gpusByUser ?? {}).some((gpus) => gpus !== 'none')
 }

@@ -8,6 +8,7 @@ import { errorsNamed } from '../../protocol/errors.ts'
  * - `notExtended`: the job's time limit was not raised.
  * - `notQueued`: the job has no wait that can be extended.
  * - `notReplaceable`: a provider of the job cannot be replaced.
+ * - `overLimit`: the work can never fit a managed network's limit on GPUs or time.
  * - `noPort`: a port of the job cannot be reached.
  */
 export const NodeErrorCode = {
@@ -21,6 +22,7 @@ export const NodeErrorCode = {
   notExtended: 'ERR_NOT_EXTENDED',
   notQueued: 'ERR_NOT_QUEUED',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
+  overLimit: 'ERR_OVER_LIMIT',
   inPlaceRefused: 'ERR_IN_PLACE_REFUSED',
   limitRefused: 'ERR_LIMIT_REFUSED',
   rangeRefused: 'ERR_RANGE_REFUSED',

@@ -111,7 +111,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const wallet = await openWallet(foundation, link, cleanup)
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
-    { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
+    { ...foundation, ...connection, keptSource: (peer) => exchange.bulk.keptSource(peer) },
     { ...overrides.stateMachine, vouchers: wallet.vouchers, host: deputyHost },
     cleanup
   )
@@ -312,10 +312,13 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ownTokens,
     isBanned,
     isBystander: (peer) => isBystander(roles, peer),
+    wasMember: (peer) => parts.managed.roll?.admits.has(peer) === true,
     stateOf,
     async state() {
       const status = await (await assembled.promise).status(INSTALL_SCAN_MAX_AGE_MS)
-      return { status, live: stateOf().provider.live, isGuest: base.projectKey !== undefined }
+      const { live, table } = stateOf().provider
+      const hasProvided = table.epoch > 0 || ownTokens.hasHadMachines
+      return { status, live, isGuest: base.projectKey !== undefined, hasProvided }
     },
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now

@@ -184,6 +184,7 @@ export const JobSchema = z.object({
     .optional()
     .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent if they were not recorded'),
   maxTimeMs: Count.optional().describe('the time limit of the latest attempt; absent if it was not recorded'),
+  maxTimeBy: z.enum(['network', 'provider']).optional().describe('whose limit has shortened the default `maxTimeMs`'),
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
   lastRanOn: z

@@ -61,6 +61,7 @@ export const ReportSchema = z.object({
     .optional()
     .describe('it sends no report, so it may charge you less, or refuse your jobs'),
   isTemporary: z.literal(true).optional().describe('it belongs to a pool or to CI, or runs for a set time'),
+  hasNeverProvided: z.literal(true).optional().describe('neither it nor a machine with its tokens has run any job'),
   hasToken: z.boolean().optional().describe('whether it joined with a token; absent if it has not said so'),
   details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
 })

@@ -207,12 +207,14 @@ export interface SwarmNode {
   pinPackages(reference: string): Promise<string>
   /**
    * The current prices of matching providers. If `audience` is set, only those providers are queried. Empty if none
-   * responds.
+   * responds. Throws ERR_OVER_LIMIT if the network's limits rule the job out.
    */
   quote(
     job: QuotedJob & Pick<JobSubmission, 'only' | 'origin'>,
     audience: readonly PeerId[] | undefined
   ): Promise<PriceRange[]>
+  /** The time limit that a job would get from these providers. */
+  timeLimit(termMs: number, audience: readonly PeerId[] | undefined): Pick<JobView, 'maxTimeMs' | 'maxTimeBy'>
   /** Active and recently ended jobs. `listJobs` also covers older ones. */
   jobs(): JobView[]
   /** What the jobs still read from servers, or write to them. */

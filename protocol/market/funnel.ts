@@ -67,16 +67,16 @@ export function refusalExample({ examples, mismatches }: Funnel, code: RefusalCo
   return { example: examples?.[code] ?? '', ...(mismatches?.[code] && { mismatch: mismatches[code] }) }
 }
 
-/** A summary for the user: `4 seen, 3 matched, 3 asked, 2 refused (busy 1, price 1), 1 bid`. */
+/** A summary for the user: `4 seen, 3 matched, 3 asked, 2 refused (1 × busy, 1 × price), 1 bid`. */
 export function describeFunnel(funnel: Funnel): string {
   const refusals = Object.entries(funnel.refused)
   const total = refusals.reduce((sum, [, count]) => sum + count, 0)
   const parts = [`${funnel.seen} seen`, `${funnel.matched} matched`, `${funnel.asked} asked`]
-  const unfit = funnel.unfit.map(({ code, count }) => `${refusalLabel(code)} ${count}`)
+  const unfit = funnel.unfit.map(({ code, count }) => `${count} × ${refusalLabel(code)}`)
   if (unfit.length > 0) parts.splice(2, 0, `the others do not fit (${unfit.join(', ')})`)
   if (funnel.unreachable > 0) parts.push(`${funnel.unreachable} unreachable`)
   if (total > 0)
-    parts.push(`${total} refused (${refusals.map(([code, count]) => `${refusalLabel(code)} ${count}`).join(', ')})`)
+    parts.push(`${total} refused (${refusals.map(([code, count]) => `${count} × ${refusalLabel(code)}`).join(', ')})`)
   parts.push(`${funnel.bids} ${funnel.bids === 1 ? 'bid' : 'bids'}`)
   if (funnel.excludedByVersions > 0)
     parts.push(`${funnel.excludedByVersions} excluded by Ray or Python version, or by architecture`)

@@ -1,7 +1,7 @@
 /** User-facing text for refusals. Messages and the API keep the protocol's codes and fields. */
-import { GPU_LIMIT_FIELD, RefusalCode } from '../messages/messages.ts'
+import { GPU_LIMIT_FIELD, RefusalCode, TIME_LIMIT_FIELD } from '../messages/messages.ts'
 import { ownValue } from '../own-value.ts'
-import type { RefusalExample } from '../fit/mismatch.ts'
+import type { MismatchFields, RefusalExample } from '../fit/mismatch.ts'
 import { FIELD_LABELS } from '../fit/nvidia.ts'
 
 /** Labels for the codes that are not already readable. */
@@ -59,12 +59,25 @@ export function rewordMismatch({ example, mismatch }: RefusalExample): string {
   if (field === '' || Object.hasOwn(FIELD_LABELS, field)) return example
   if (HIDDEN_FIELDS.has(field)) return ''
   if (field === GPU_LIMIT_FIELD) return `needs ${asked} ${asked === '1' ? 'GPU' : 'GPUs'}, and your limit is ${have}`
+  if (field === TIME_LIMIT_FIELD) return `needs ${withUnit(field, asked)}, and the limit is ${withUnit(field, have)}`
   if (asked === '' || field === 'runtime') return have
   return `needs ${ownValue(VALUE_PREFIXES, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`
 }
 
+export const OVER_GPU_LIMIT =
+  'the job is larger than the network allows one person; ask for fewer GPUs, or ask an admin to run: swarm network limit NAME --gpus N'
+export const OVER_TIME_LIMIT =
+  'the job is longer than the network allows; ask for less time, or ask an admin to run: swarm network limit --max-time TIME'
+
+/** Says that a managed network's limit rules the job out. Undefined for any other refusal. */
+export function overLimitText(code: string, mismatch: MismatchFields | undefined): string | undefined {
+  if (code !== RefusalCode.limit && mismatch?.field !== TIME_LIMIT_FIELD) return undefined
+  const advice = code === RefusalCode.limit ? OVER_GPU_LIMIT : OVER_TIME_LIMIT
+  return `${advice} (${rewordMismatch({ example: '', ...(mismatch && { mismatch }) })})`
+}
+
 function withUnit(field: string, value: string): string {
   if (!/^\d+$/.test(value)) return value
-  if (field === 'termMs') return `${Number((Number(value) / 60_000).toFixed(1))} min`
+  if (field === 'termMs' || field === TIME_LIMIT_FIELD) return `${Number((Number(value) / 60_000).toFixed(1))} min`
   return field === 'archiveBytes' || field === 'diskMib' ? `${value} bytes` : value
 }

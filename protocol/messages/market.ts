@@ -240,6 +240,9 @@ export interface QueuePlace {
 /** The `field` of a refusal that is due to the user's limit. `asked` are the job's GPUs, and `have` is the limit. */
 export const GPU_LIMIT_FIELD = 'gpuLimit'
 
+/** The `field` of a `term` refusal that is due to the network's longest time, and not the provider's own. */
+export const TIME_LIMIT_FIELD = 'timeLimitMs'
+
 /** A job leaves a queue by refusing `free` with this `field`. Sent only to providers that reported a queue position. */
 export const LEAVES_QUEUE_FIELD = 'queue'
 /** A job withdraws its claim, and stays in the queue, by refusing `free` with this `field`. */

@@ -113,7 +113,7 @@ export interface TermAnswer extends LeaseRef {
 
 /** The longest term that a provider can give a lease, and what sets it. */
 export interface TermLimit {
-  by: 'max-term' | 'hours' | 'reservation' | 'strangers-share'
+  by: 'max-term' | 'network' | 'hours' | 'reservation' | 'strangers-share'
   longestMs: number
 }
 

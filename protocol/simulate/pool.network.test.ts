@@ -99,7 +99,7 @@ for (const [kind, cause] of [
 test('providers that differ from the advert end the job with their reason, and are not started again', (t) => {
   const { starts, detail } = run(t, [pool({ actual: { maxArchiveBytes: 1 } })], [JOB])
   t.is(starts, 1)
-  t.regex(detail, /upload size 1/)
+  t.regex(detail, /1 × upload size/)
 })
 
 test('a requester who uses no provider waits longer each time, and others do not', (t) => {

@@ -156,7 +156,7 @@ test('a busy provider that fits is awaited only if friends cannot hold the model
     t.deepEqual(run(withBusy(lab({ ...FRIENDS, stranger: 48 }, { waitMs }), 48)).gangs, ['stranger:all', FIRST])
   const few = { a: 24, stranger: 48 }
   t.deepEqual(run(withBusy(lab(few, { waitMs: 300_000 }), 48)).gangs, ['stranger:all', 'stranger:all'])
-  t.regex(run(withBusy(lab(few), 48)).detail, /^1 needed.*busy 1/)
+  t.regex(run(withBusy(lab(few), 48)).detail, /^1 needed.*1 × busy/)
 })
 
 test("a friend's busy GPU is awaited, or named in the shortfall", (t) => {

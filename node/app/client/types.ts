@@ -791,6 +791,8 @@ export interface JobState {
     | undefined
   /** the time limit of the latest attempt; absent if it was not recorded */
   maxTimeMs?: number | undefined
+  /** whose limit has shortened the default `maxTimeMs` */
+  maxTimeBy?: 'network' | 'provider' | undefined
   dryRun?: true | undefined
   /** the planned, granted or leased providers, whichever is the latest */
   members: Array<{
@@ -2254,6 +2256,8 @@ export interface Operations {
         isFromAdvert?: true | undefined
         /** it belongs to a pool or to CI, or runs for a set time */
         isTemporary?: true | undefined
+        /** neither it nor a machine with its tokens has run any job */
+        hasNeverProvided?: true | undefined
         /** whether it joined with a token; absent if it has not said so */
         hasToken?: boolean | undefined
         /** only from a machine that counts this node as its owner's */
@@ -2331,6 +2335,8 @@ export interface Operations {
       isFromAdvert?: true | undefined
       /** it belongs to a pool or to CI, or runs for a set time */
       isTemporary?: true | undefined
+      /** neither it nor a machine with its tokens has run any job */
+      hasNeverProvided?: true | undefined
       /** whether it joined with a token; absent if it has not said so */
       hasToken?: boolean | undefined
       /** only from a machine that counts this node as its owner's */
@@ -2782,6 +2788,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** the time limit; absent for a service */
       maxTimeMs?: number | undefined
+      /** whose limit shortens the default `maxTimeMs` */
+      maxTimeBy?: 'network' | 'provider' | undefined
     }
   }
   /** Get this node's offered resources and leases */
@@ -3916,6 +3924,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** the time limit; absent for a service */
       maxTimeMs?: number | undefined
+      /** whose limit shortens the default `maxTimeMs` */
+      maxTimeBy?: 'network' | 'provider' | undefined
       /** what would be started */
       summary: string
       warnings: Array<string>
@@ -4272,6 +4282,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** the time limit; absent for a service */
       maxTimeMs?: number | undefined
+      /** whose limit shortens the default `maxTimeMs` */
+      maxTimeBy?: 'network' | 'provider' | undefined
       /** what differs from the earlier job, or could not be compared */
       differences: Array<string>
     }
@@ -6048,6 +6060,8 @@ export interface Operations {
       maxCostMicro?: number | undefined
       /** the time limit; absent for a service */
       maxTimeMs?: number | undefined
+      /** whose limit shortens the default `maxTimeMs` */
+      maxTimeBy?: 'network' | 'provider' | undefined
       /** what would be started */
       summary: string
       warnings: Array<string>

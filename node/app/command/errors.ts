@@ -77,6 +77,7 @@ function originalError(error: unknown): unknown {
 
 function exitCodeFor(code: string): ExitCode {
   if (code === JOB_UNREACHABLE) return ExitCode.lost
+  if (code === 'ERR_OVER_LIMIT') return ExitCode.noProvider
   return USAGE_CODES.has(code) ? ExitCode.usage : ExitCode.internal
 }
 

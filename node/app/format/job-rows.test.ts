@@ -31,3 +31,24 @@ for (const [field, refused] of REFUSALS)
     t.is(queuedText(view()), 'waiting, refused by owner')
     t.is(ownerRefusalText(view()), `another provider, because the owner of a machine refused ${refused}`)
   })
+
+const CHOICES: Array<[allowed: string[], phase: JobView['phase']]> = [
+  [['p0'], 'ended'],
+  [['p0', 'offline'], 'waiting']
+]
+
+for (const [peers, phase] of CHOICES)
+  test(`a queued job with --only ${peers.join()} that p0's owner refuses is ${phase}`, (t) => {
+    const only = [{ label: '--only ben', names: [], peers }]
+    const script = new Script().input(submitOf(specOf({ waitMs: 600_000, only })))
+    const view = (): JobView => jobView({ requester: script.state } as PeerState, script.job(), undefined)
+    const answer = (code: RefusalCode, fields: object): void => {
+      script.receive('p0', refusal(code, { ...fields, attempt: script.job().attempt }))
+      for (let step = 0; step < 300 && view().phase === 'offered'; step++) script.pass(100)
+    }
+    answer(RefusalCode.busy, { final: false, retryAfterMs: 1_000 })
+    t.is(view().phase, 'waiting')
+    for (let step = 0; step < 300 && view().phase === 'waiting'; step++) script.pass(100)
+    answer(RefusalCode.notAllowed, { field: 'job' })
+    t.is(view().phase, phase)
+  })

@@ -177,6 +177,7 @@ export function createNodeDouble(): NodeDouble {
     },
     acceptPlans: async (job) => void node.calls.push(['acceptPlans', job]),
     quote: async () => [],
+    timeLimit: (maxTimeMs) => ({ maxTimeMs }),
     pinImage: async (asked) => asked,
     useMaps: () => {},
     findAwaited: async (job) => await node.findJob(job),

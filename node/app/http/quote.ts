@@ -18,5 +18,9 @@ export async function quoteOf(
   const { audience } = await node.datasetRules.check(withTypedRule(job, node.people))
   const prices = await node.quote(job, audience)
   const { unitsPerJob, isPriceCeiling, maxCostMicro } = pricesOf({ ...job, prices }, limits)
-  return { prices, maxTimeMs: job.needs.termMs, ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
+  return {
+    prices,
+    ...node.timeLimit(job.needs.termMs, audience),
+    ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro })
+  }
 }

@@ -1,4 +1,5 @@
 /** Maps a job's outcome to an exit code and a message. */
+import { imposedLimit } from '../../jobs/running/imposed-limit.ts'
 import { EndCause, type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { withProviderName, plain } from '../format/text.ts'
@@ -92,7 +93,10 @@ function unpaidText(outcome: Outcome, onProvider: string, detailSuffix: string):
 }
 
 /** One sentence: `the program exited with 3 on alice`. */
-export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refusal'>, outcome: Outcome): string {
+export function outcomeText(
+  view: Pick<JobView, 'members' | 'startedAt' | 'refusal' | 'maxTimeMs' | 'maxTimeBy'>,
+  outcome: Outcome
+): string {
   const { cause, exitCode, signal } = outcome
   const code = outcome.reasonCode ?? ''
   // Drop a detail that only repeats the exit code or signal.
@@ -113,6 +117,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
     return `the setup script failed${onProvider}: ${plain(outcome.diagnosis?.setupSummary ?? detail)}${advice}`
   }
+  const limit = imposedLimit(view)
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:
       view.startedAt === undefined
@@ -121,7 +126,8 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     [EndCause.failed]: `the program exited with ${signal === '' ? exitCode : signal}${onProvider}${detailSuffix}`,
     [EndCause.outOfMemory]: `the program failed${onProvider}${detailSuffix}; request more with --memory, or use more --nodes`,
     [EndCause.stopped]: `stopped by its requester${detailSuffix}`,
-    [EndCause.termOver]: 'the time limit was reached (--max-time)',
+    [EndCause.termOver]:
+      limit === undefined ? 'the time limit was reached (--max-time)' : `${limit.name} was reached; ${limit.advice}`,
     [EndCause.providerLost]: `lost the provider ${providerName}${detailSuffix}`,
     [EndCause.driverLost]: `lost the provider that ran the program${providerName === '' ? '' : `, ${providerName}`}${detailSuffix}`,
     [EndCause.runtimeFailed]: `the runtime of the job failed${onProvider}${detailSuffix}`,

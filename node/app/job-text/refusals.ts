@@ -4,8 +4,13 @@ import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { SHARED_FOR_TRUSTED } from '../../../protocol/fit/features.ts'
 import { PRIVATE_INDEX } from '../../../protocol/fit/indexes.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
-import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
-import { GPU_LIMIT_FIELD, ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
+import {
+  OVER_GPU_LIMIT,
+  OVER_TIME_LIMIT,
+  rewordMismatch,
+  refusalLabel
+} from '../../../protocol/market/refusal-words.ts'
+import { GPU_LIMIT_FIELD, ReasonCode, RefusalCode, TIME_LIMIT_FIELD } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
@@ -57,9 +62,9 @@ const EXPLANATIONS: Record<
   [RefusalCode.region]: () => 'is in another region; change or remove --region',
   [RefusalCode.price]: (_, _fields, refusal) =>
     obstacleIn(refusal, refusal.limitUnit) ?? 'is too expensive; raise or remove --max-price',
-  [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
-  [RefusalCode.limit]: () =>
-    'the job is larger than the network allows one person; ask for fewer GPUs, or ask an admin to run: swarm network limit NAME --gpus N',
+  [RefusalCode.term]: (_, { field }) =>
+    field === TIME_LIMIT_FIELD ? OVER_TIME_LIMIT : 'does not allow leases that long; lower --max-time',
+  [RefusalCode.limit]: () => OVER_GPU_LIMIT,
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
     'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image, or ask its owner to free disk space or raise --blob-cache',

@@ -53,7 +53,8 @@ export const JobQuoteSchema = z.object({
   unitsPerJob: Count.optional(),
   isPriceCeiling: z.boolean().optional(),
   maxCostMicro: Count.optional(),
-  maxTimeMs: Count.optional().describe('the time limit; absent for a service')
+  maxTimeMs: Count.optional().describe('the time limit; absent for a service'),
+  maxTimeBy: z.enum(['network', 'provider']).optional().describe('whose limit shortens the default `maxTimeMs`')
 })
 
 export const QuoteSchema = JobQuoteSchema.extend({

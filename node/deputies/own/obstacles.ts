@@ -1,4 +1,5 @@
 /** Finds why a job must stay on the user's own machine instead of going to her deputy. */
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -88,7 +89,11 @@ function hasFreeGpus({ provider }: Node, count: number): boolean {
 async function needsMoney(node: Node, job: CheckedJob, providers: readonly ProviderListing[]): Promise<boolean> {
   const sellers = providers.filter(({ advert }) => advert.payment !== undefined).map(({ peer }) => peer)
   if (sellers.length === 0 || node.limit.view().limit === undefined) return false
-  const prices = await node.quote(job, sellers)
+  const prices = await node.quote(job, sellers).catch((error: unknown) => {
+    // The other providers may still accept it.
+    if (error instanceof NodeError && error.code === NodeErrorCode.overLimit) return []
+    throw error
+  })
   if (!prices.some(({ currency, highestMicro }) => currency !== undefined && highestMicro > 0)) return false
   const free = providers.filter(({ peer }) => !sellers.includes(peer))
   const smallestSeller = providers

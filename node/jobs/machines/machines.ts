@@ -30,8 +30,15 @@ const LIST_TIMEOUT_MS = 3_000
 /**
  * How long a response is cached. `online` and `offline` apply to such machines while the list is being viewed, and
  * `unwatched` applies while nobody views it. `incomplete` applies to a queue that lacks a job of this node.
+ * `neverProvided` is short, because the usage report does not miss such a machine when it goes offline.
  */
-const CACHE_TTL_MS = { incomplete: 250, online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
+const CACHE_TTL_MS = {
+  incomplete: 250,
+  online: 2_000,
+  offline: 2 * MINUTE_MS,
+  unwatched: HOUR_MS,
+  neverProvided: MINUTE_MS
+}
 /** A network member or join-token machine is dropped from the list after being offline for this long. */
 const RETENTION_MS = 90 * DAY_MS
 
@@ -46,6 +53,8 @@ export interface MachinesOptions {
   isPrivate: boolean
   /** In a managed network: whether a peer is neither a member nor a provider for this node. */
   isBystander: (peer: PeerId) => boolean
+  /** Whether a peer is or was a member of the managed network. */
+  wasMember: (peer: PeerId) => boolean
   version: string
   people: Pick<PeopleNode, 'contacts' | 'known' | 'owners' | 'friendWith'>
   ownTokens: Pick<OwnTokens, 'machines' | 'find'>
@@ -124,8 +133,14 @@ export class Machines {
     return known.all.get(peer)?.report?.name || (members.all.get(peer) ?? '')
   }
 
+  /** What a machine said at the last contact. False if unknown. */
+  hasNeverProvided(peer: PeerId): boolean {
+    return this.#options.known.all.get(peer)?.report?.hasNeverProvided === true
+  }
+
   get claimedNames(): Array<[PeerId, string]> {
-    return [...this.#options.known.all.keys()].map((peer) => [peer, this.nameOf(peer)])
+    const { known, isBystander } = this.#options
+    return [...known.all.keys()].filter((peer) => !isBystander(peer)).map((peer) => [peer, this.nameOf(peer)])
   }
 
   /** The running and waiting jobs of the listed machines. */
@@ -198,15 +213,18 @@ export class Machines {
    * name or last contact time.
    */
   async #watch(): Promise<void> {
-    const { known } = this.#options
+    const { known, wasMember } = this.#options
     const connected = this.#connected()
     const relations = this.#relations(connected)
     const present = [...connected.keys()].filter((peer) => relations.has(peer))
     for (const peer of present) this.#recordContact(peer)
-    for (const peer of known.all.keys()) if (!relations.has(peer)) known.forget(peer)
+    // The usage report needs the last report of a removed member's machine.
+    for (const peer of known.all.keys()) if (!relations.has(peer) && !wasMember(peer)) known.forget(peer)
     for (const peer of this.#responses.keys()) if (!relations.has(peer)) this.#responses.delete(peer)
     for (const peer of this.#queues.keys()) if (!relations.has(peer)) this.#queues.delete(peer)
-    const due = present.filter((peer) => this.#isStale(peer, CACHE_TTL_MS.unwatched))
+    const due = present.filter((peer) =>
+      this.#isStale(peer, this.hasNeverProvided(peer) ? CACHE_TTL_MS.neverProvided : CACHE_TTL_MS.unwatched)
+    )
     if (due.length === 0) return
     const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
     await Promise.all(due.map(async (peer) => await this.#requestOnce(peer)))

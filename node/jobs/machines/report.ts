@@ -40,6 +40,8 @@ export interface OwnState {
   live: ProviderLive
   /** Whether this node is a CI runner that uses a project key. */
   isGuest: boolean
+  /** Whether this node has ever granted a lease, or a machine has used one of its join tokens. */
+  hasProvided?: boolean
 }
 
 /** The minimal report: only what this provider's advert or a bid would also reveal to this peer. */
@@ -66,7 +68,9 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
 export function sharedReport(state: OwnState, to: PeerId): Report {
   const { status, live } = state
   const notOffered = status.provider.notOfferedCode
-  const report = publicReport(state, to)
+  // An idle provider does not say so, since it may get its first job at any moment.
+  const hasNeverProvided = state.hasProvided === false && (notOffered === 'disabled' || notOffered === 'no-runtime')
+  const report = { ...publicReport(state, to), ...(hasNeverProvided && { hasNeverProvided }) }
   const alerts = new Set(status.alerts?.map(({ rule }) => rule))
   const warnings = SHARED_ALERTS.filter((rule) => alerts.has(rule))
   if (notOffered === 'disabled') return { ...report, notOffered, warnings }

@@ -79,6 +79,23 @@ test.serial('an exception starts a waiting job, and is in the audit', async (t) 
   ])
 })
 
+test.serial("a job names the network's longest time as its limit, from its submission to its end", async (t) => {
+  const { scene, carl } = await openLab(t)
+  const { anna, olga } = scene
+  await anna.memberAdmin.setLimits({ maxTimeMs: HOUR_MS })
+  const fields = { ...asking(2, DEFAULT_TERM_MS), only: carl.peer, waitMs: HOUR_MS }
+  const shortened = { maxTimeMs: HOUR_MS, maxTimeBy: 'network' }
+  t.deepEqual(olga.timeLimit(DEFAULT_TERM_MS, undefined), shortened)
+  t.deepEqual(carl.timeLimit(DEFAULT_TERM_MS, [carl.peer]), { maxTimeMs: DEFAULT_TERM_MS })
+  const first = await scene.occupy(olga, fields)
+  const second = await scene.submit(olga, fields)
+  t.like(olga.job(second), shortened)
+  t.like(await olga.wait(first.job, { until: 'running' }), shortened)
+  await t.throwsAsync(olga.extendTerm(first.job, 2 * HOUR_MS), { message: /network's longest time.*network limit/ })
+  first.finish()
+  t.like(await olga.wait(second), shortened)
+})
+
 test.serial("the longest time applies unless an owner has set her machine's, and outlasts a restart", async (t) => {
   const { scene, carl } = await openLab(t)
   const { anna, olga, network } = scene

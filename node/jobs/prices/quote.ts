@@ -1,6 +1,7 @@
 /** Current price quotes for a job that starts later. */
 import { memberMemoryGb, type Split } from '../../../protocol/fit/split.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
+import { overLimitText } from '../../../protocol/market/refusal-words.ts'
 import { type PeerId, PLAIN_PROGRAM, type Requirements } from '../../../protocol/messages/messages.ts'
 import type { PriceRange } from '../../../protocol/payment/prices.ts'
 import { audienceOf, isInAudience } from '../../../protocol/requester/audience.ts'
@@ -8,6 +9,7 @@ import { payingNeeds } from '../../../protocol/requester/payment/allowance.ts'
 import { type Answer, answeredPrices } from '../../../protocol/requester/payment/prices.ts'
 import { SPLIT_RULE } from '../../../protocol/requester/split.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { isolationOf } from '../fields/isolation.ts'
 import type { PriceInquiries } from './inquiries.ts'
 
@@ -30,6 +32,7 @@ export interface QuoteOptions {
 /**
  * Returns the price ranges of the matching providers. The inquiry omits packages and files, so the quote may include a
  * provider that will not accept the job.
+ * @throws NodeError overLimit
  */
 export async function quote(job: QuotedJob, { inquiries, state, only, audience }: QuoteOptions): Promise<PriceRange[]> {
   const { contacts } = state
@@ -46,5 +49,15 @@ export async function quote(job: QuotedJob, { inquiries, state, only, audience }
     pending.push(inquire(minNeeds, audience?.filter((peer) => friends.includes(peer)) ?? friends))
   }
   const responses = (await Promise.all(pending)).flat().filter(({ peer }) => isInAudience(contacts, undefined, peer))
-  return answeredPrices({ state }, { spec: { needs: minNeeds, only } }, responses)
+  const prices = answeredPrices({ state }, { spec: { needs: minNeeds, only } }, responses)
+  // Every provider that fits states a price, even if it is busy or closed.
+  if (prices.length === 0) refuseOverLimit(responses, audience?.filter((peer) => contacts.mine.includes(peer)) ?? [])
+  return prices
+}
+
+/** @param own the user's machines that were asked. She has no limits there, so a silent one may still fit. */
+function refuseOverLimit(answers: readonly Answer[], own: readonly PeerId[]): void {
+  if (own.some((machine) => !answers.some(({ peer }) => peer === machine))) return
+  const text = answers.map(({ body }) => body.type === 'refusal' && overLimitText(body.code, body)).find(Boolean)
+  if (text) throw new NodeError(NodeErrorCode.overLimit, text)
 }

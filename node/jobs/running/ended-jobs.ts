@@ -13,6 +13,7 @@ import { ENTRIES_PER_SLICE, type History } from '../history/history.ts'
 import type { Store } from '../../core/store/store.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { Receipts } from '../receipts/receipts.ts'
+import type { ManagedNetwork } from '../members/managed-network.ts'
 import { jobView } from './views.ts'
 import type { CostLedger } from '../costs/ledger.ts'
 
@@ -26,6 +27,7 @@ export interface EndedJobsOptions {
   receipts: Pick<Receipts, 'collect'>
   costLedger: Pick<CostLedger, 'settle'>
   clock: Clock
+  managed?: Pick<ManagedNetwork, 'roll'> | undefined
   config: Pick<Config, 'historyDays' | 'historyLogsMib'>
 }
 
@@ -66,14 +68,15 @@ export class EndedJobs {
 
   /** Inserts or updates jobs in the history. */
   async store(state: PeerState, jobs: readonly Job[]): Promise<void> {
-    const { history, files } = this.#options
+    const { history, files, clock, managed } = this.#options
     for (const slice of slicesOf(jobs)) {
       const entries = slice.map(async (job) => {
         const record = files.get(job.job)
         const seen = seenRun(job, state.requester.progress[job.job])
         // Progress reports do not survive a restart, so fall back to the history.
         const run = seen?.stepsPerSecond === undefined ? ((await history.get(job.job))?.run ?? seen) : seen
-        return { view: jobView(state, job, record), record, diskBytes: await files.diskBytes(job.job), run }
+        const view = jobView(state, job, record, clock.wallMs(), managed?.roll?.limits)
+        return { view, record, diskBytes: await files.diskBytes(job.job), run }
       })
       await history.put(await Promise.all(entries))
       await yieldToEventLoop()

@@ -11,7 +11,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
-import { endKey, gangOf, type Job, termOf } from '../../../protocol/requester/job.ts'
+import { endKey, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { isLeadRemoved, lastStarted } from '../../../protocol/requester/losses.ts'
@@ -25,6 +25,8 @@ import type { JobFunnel, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 import { hazardsOf } from '../hazards.ts'
+import { timeLimitOf } from './time-limit.ts'
+import type { Limits } from '../../../protocol/network/members/roll.ts'
 import { syncView } from './sync-view.ts'
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
@@ -46,7 +48,13 @@ function phaseOf(state: Job['state']): JobPhase {
 }
 
 /** Builds the view of one job. `record` holds data that the state lacks, such as the result folder. */
-export function jobView(state: PeerState, job: Job, record: JobRecord | undefined, wallMs = Date.now()): JobView {
+export function jobView(
+  state: PeerState,
+  job: Job,
+  record: JobRecord | undefined,
+  wallMs = Date.now(),
+  limits?: Limits
+): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
   const { gpus, cpus, memoryMib, nodes, totalGpus } = asUnsplit(job).spec.needs
@@ -64,7 +72,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...omitUndefined({ maxNodes: job.spec.needs.maxNodes, totalGpus }),
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
-    maxTimeMs: termOf(job),
+    ...timeLimitOf(state.requester, job, limits),
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...omitUndefined({

@@ -82,6 +82,10 @@ export class OwnTokens {
       .length
   }
 
+  get hasHadMachines(): boolean {
+    return this.machines.length + this.#stays.length > 0
+  }
+
   find(id: string): StoredToken | undefined {
     return this.#tokens.find((token) => token.id === id)
   }

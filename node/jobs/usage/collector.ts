@@ -23,7 +23,7 @@ export interface UsageCollectorOptions {
   self: PeerId
   managed: Pick<ManagedNetwork, 'gateOfMember'>
   reporter: Pick<UsageReporter, 'reportFor'>
-  machines: { nameOf: (peer: PeerId) => string }
+  machines: { nameOf: (peer: PeerId) => string; hasNeverProvided: (peer: PeerId) => boolean }
   client: Pick<TransferClient, 'service'>
 }
 
@@ -66,7 +66,9 @@ export class UsageCollector {
       ...totalOf(machines),
       people: byPerson(machines.flatMap(({ people }) => people)),
       machines: machines.sort((a, b) => b.gpuMs - a.gpuMs),
-      missing: missing.sort((a, b) => a.owner.localeCompare(b.owner) || a.name.localeCompare(b.name)),
+      missing: missing
+        .filter((machine) => this.#mayHaveUse(machine))
+        .sort((a, b) => a.owner.localeCompare(b.owner) || a.name.localeCompare(b.name)),
       departedTokenMachines: answered.reduce((sum, answer) => sum + answer.departedTokenMachines, 0)
     }
   }
@@ -100,6 +102,12 @@ export class UsageCollector {
       const isRefused = error instanceof TransferError && error.code === TransferErrorCode.refused
       return { machine, answer: isRefused ? 'refused' : 'no-answer' }
     }
+  }
+
+  /** A laptop that is offline or removed has taken no hours along. */
+  #mayHaveUse({ peer, reason }: MissingMachine): boolean {
+    const isGone = reason === 'no-answer' || reason === 'removed'
+    return !isGone || !this.#options.machines.hasNeverProvided(peer)
   }
 
   /** A removed machine cannot be asked, and has taken its history along. */

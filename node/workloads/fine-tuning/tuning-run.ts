@@ -1,4 +1,5 @@
 /** Runs one fine-tuning job, from submission until its adapter is served, and persists its state. */
+import { imposedLimit } from '../../jobs/running/imposed-limit.ts'
 import { verdictText } from '../../jobs/hazards.ts'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -174,7 +175,8 @@ export class TuningRun implements Workload {
     const { projected_s: projectedS } = metrics
     if (typeof projectedS !== 'number' || this.#hasWarnedOfTime) return
     this.#hasWarnedOfTime = true
-    const warning = `Training will take about ${Math.ceil(projectedS / 60)} min, and will be stopped unfinished at its time limit; raise fineTuning.job.maxTime in the service file`
+    const limit = imposedLimit(this.#parts.node.jobs().find(({ job }) => job === this.record.swarmJob) ?? {})
+    const warning = `Training will take about ${Math.ceil(projectedS / 60)} min, and will be stopped unfinished at ${limit?.name ?? 'its time limit'}; ${limit?.advice ?? 'raise fineTuning.job.maxTime in the service file'}`
     await this.log({ level: 'warn', message: warning })
   }
 

@@ -16,5 +16,16 @@ export function trialState<Phase extends string>(trial: {
   return trial.waits === undefined ? trial.phase : 'waiting'
 }
 
+/** False for a trial that has only waited for a provider. */
+export function hasRun({
+  providers,
+  reports
+}: {
+  providers: readonly unknown[]
+  reports: readonly unknown[]
+}): boolean {
+  return providers.length + reports.length > 0
+}
+
 /** Shown in place of a trial's value. Reports are stored as JSON, which does not tell the two apart. */
 export const NOT_FINITE = 'NaN or inf'

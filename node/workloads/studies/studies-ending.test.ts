@@ -9,6 +9,7 @@ import type { FakeNode } from './_fake-node.ts'
 import { beforeAppend, isOver, learning, setUp, until } from './_studies.ts'
 import { WorkloadFolder } from '../base/workload-folder.ts'
 import type { StudySetup, TrialView } from './view.ts'
+import { studyCsv, summary } from './tables.ts'
 import { Placement } from './placement.ts'
 import { outcomeOf } from '../../../protocol/messages/make.ts'
 
@@ -230,6 +231,21 @@ test('a queued trial says what it waits for, and its study gives up after a day'
   node.views.set(job, { ...node.job(job), phase: 'ended', endedAt: Date.now(), outcome })
   node.log.emit({ event: 'job:ended', job })
   t.regex((await until(studies, isOver)).reason, /no provider accepted a trial for 24 hours/)
+})
+
+test('a trial that is stopped before it gets a provider took no time, and was not stopped early', async (t) => {
+  const { node, make, submission } = setUp(t, { providers: 0 })
+  const studies = make()
+  await studies.begin(submission({ trials: 1 }))
+  await until(studies, ({ trials }) => trials[0]?.job !== undefined)
+  await studies.stop('digits')
+  const view = await until(studies, isOver)
+  t.is(node.running.length, 0)
+  t.regex(summary(view), /0 stopped early, 0 failed; 1 never ran/)
+  const [head = [], row = []] = studyCsv(view)
+    .split('\n')
+    .map((line) => line.split(','))
+  t.is(row[head.indexOf('seconds')], '')
 })
 
 test("a trial's time begins when it gets a provider", async (t) => {

@@ -1,7 +1,7 @@
 /** Writes a study's trials as CSV and as a table in Markdown. */
 import { csvLine } from '../../core/text/csv.ts'
 import type { StudyView, TrialView } from './view.ts'
-import { NOT_FINITE, trialState } from './state.ts'
+import { hasRun, NOT_FINITE, trialState } from './state.ts'
 
 /** The names of the parameters, in the order of the study file. */
 export function parameterNames({ trials }: Pick<StudyView, 'trials'>): string[] {
@@ -38,8 +38,10 @@ export function studyCsv(view: StudyView): string {
   return `${[header, ...rows].map(csvLine).join('\r\n')}\r\n`
 }
 
-function seconds({ startedAt, placedAt = startedAt, endedAt }: TrialView): string {
-  return placedAt === undefined || endedAt === undefined ? '' : ((endedAt - placedAt) / 1000).toFixed(1)
+function seconds({ startedAt, placedAt = startedAt, endedAt, ...trial }: TrialView): string {
+  return placedAt === undefined || endedAt === undefined || !hasRun(trial)
+    ? ''
+    : ((endedAt - placedAt) / 1000).toFixed(1)
 }
 
 /** The trials with the best first, and those without a value last. */
@@ -97,11 +99,13 @@ export function summary(view: StudyView): string {
   const { trials, metric, mode, searcher, seed, asha, steps } = view
   const countOf = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
   const best = trials.find(({ number }) => number === view.best)
+  const unstarted = trials.filter((trial) => trial.phase === 'stopped' && !hasRun(trial)).length
   const parts = [
     `${trials.length} trials by ${searcher} (seed ${seed}), ${mode === 'min' ? 'lowest' : 'highest'} ${metric} wins`,
     best === undefined ? 'none with a value' : `best is trial ${best.number} with ${shortNumber(best.value ?? 0)}`,
-    `${countOf('completed')} completed, ${countOf('stopped')} stopped early, ${countOf('failed')} failed`
+    `${countOf('completed')} completed, ${countOf('stopped') - unstarted} stopped early, ${countOf('failed')} failed`
   ]
+  if (unstarted > 0) parts.push(`${unstarted} never ran`)
   const notFiniteCount = trials.filter(({ isNotFinite }) => isNotFinite === true).length
   if (notFiniteCount > 0) parts.push(`${notFiniteCount} reported ${NOT_FINITE}`)
   if (asha !== undefined) parts.push(`${steps} of ${trials.length * asha.max} steps done`)

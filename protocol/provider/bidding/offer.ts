@@ -1,6 +1,6 @@
 /** Bidding: compares a job's offer with this node's settings and free units. */
 import { BID_VALID_MS, DEFAULT_TERM_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
-import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
+import { hasNetworkTerm, maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
@@ -21,7 +21,8 @@ import {
   type Refusal,
   type Requirements,
   type UnitOffer,
-  RefusalCode
+  RefusalCode,
+  TIME_LIMIT_FIELD
 } from '../../messages/messages.ts'
 import { type Attempt, bidFor, withBid } from '../bids.ts'
 import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
@@ -296,15 +297,22 @@ function fitProblem(
   if (settings.runtimeMissing !== '') {
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
-  // The network's limit shortens a job that names no time, however low it is.
-  const isShortened = needs.termMs === DEFAULT_TERM_MS && settings.limits?.ownersMaxTermMs !== undefined
+  const maxTermMs = maxTermOf(settings, from)
+  const isNetworks = hasNetworkTerm(settings, from)
   return (
-    needsProblem(settings, needs, isShortened ? Infinity : maxTermOf(settings, from)) ??
+    needsProblem(settings, needs, isNetworks ? Infinity : maxTermMs) ??
+    (isNetworks ? timeLimitProblem(needs, maxTermMs) : undefined) ??
     sizeProblem(transition, from, needs) ??
     sharingProblem(transition, from, needs) ??
     privateIndexProblem(transition, from, needs) ??
     chargeProblem(transition, from, needs)
   )
+}
+
+/** The network's limit, however low it is, shortens the default term, unless the job says that it needs longer. */
+function timeLimitProblem({ termMs, durationMs }: Requirements, limitMs: number): RefusalReason | undefined {
+  const neededMs = termMs === DEFAULT_TERM_MS ? Math.min(durationMs, termMs) : termMs
+  return neededMs > limitMs ? mismatch(RefusalCode.term, TIME_LIMIT_FIELD, neededMs, limitMs) : undefined
 }
 
 export function refusedJobProblem({ refusedJobs = [] }: ProviderLive, job: JobId): RefusalReason | undefined {

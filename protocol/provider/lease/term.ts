@@ -1,6 +1,6 @@
 /** The term of a running lease, which its requester may raise (README, section 6.6). */
 import type { MessageOf, TermLimit } from '../../messages/messages.ts'
-import { maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
+import { hasNetworkTerm, maxTermOf, type ProviderSettings } from '../../provider-settings.ts'
 import { apply } from '../apply.ts'
 import { firstDelayedClaimMono } from '../bidding/backfill.ts'
 import { isLive } from '../lease-phases.ts'
@@ -48,7 +48,10 @@ function exceededLimit(transition: Transition, row: LeaseRow, change: TermChange
   const startedMono = row.startedMono ?? at.monoMs
   const changed = { state: apply(state, change), options, at }
   const limits: TermLimit[] = [
-    { by: 'max-term', longestMs: maxTermOf(settings, row.requester) },
+    {
+      by: hasNetworkTerm(settings, row.requester) ? 'network' : 'max-term',
+      longestMs: maxTermOf(settings, row.requester)
+    },
     { by: 'hours', longestMs: leasesEndAt - at.wallMs + at.monoMs - startedMono },
     { by: 'reservation', longestMs: firstDelayedClaimMono(transition, changed, row.requester) - startedMono },
     { by: 'strangers-share', longestMs: row.lease in queueOf(transition).share.runs ? LONGEST_RUN_MS : Infinity }

@@ -6,9 +6,10 @@ import { ALTERNATIVE_AFTER_MS, RESTART_SEARCH_MS, MAX_BUSY_MS } from '../../limi
 import { backoffMs } from '../../market/backoff.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel, refusalExample } from '../../market/funnel.ts'
+import { overLimitText } from '../../market/refusal-words.ts'
 import { type Outcome, ReasonCode, EndCause, RefusalCode } from '../../messages/messages.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
-import { describeAudience, hasOnlyDefault, needsAttested } from '../audience.ts'
+import { chosenRules, describeAudience, hasOnlyDefault, needsAttested } from '../audience.ts'
 import { type Job, queuedAt } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { JobState } from '../job-states.ts'
@@ -199,7 +200,7 @@ function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   const outage =
     hasChainOutage(transition, job) && 'a provider cannot check deposits now, because its RPC endpoint fails'
   const restriction = restrictionText(transition, unsplit)
-  const detail = [reason, obstacle, outage, restriction].filter(Boolean).join('; ')
+  const detail = [reason, limitText(transition, job), obstacle, outage, restriction].filter(Boolean).join('; ')
   return { ...outcomeOf(EndCause.noProvider, { detail, reasonCode }), ...(restriction !== '' && { restriction }) }
 }
 
@@ -233,7 +234,7 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   // An attested machine that reboots disappears rather than timing out, and returns under a new peer ID.
   const mayAttest = needsAttested(transition.state.contacts, rulesOf(transition.state, job))
   const mayFind = mayReturn || mayAttest || mayGetLargerGpu || hasBidAboveCeiling(transition, job)
-  const shouldWait = leftMs > 0 && mayFind && !exceedsLimit(transition, job, funnel)
+  const shouldWait = leftMs > 0 && mayFind && !exceedsLimit(transition, job) && !isRefusedByAll(transition, job)
   if (shouldWait || isInRestartSearch(transition, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), transition.at.rng, MAX_BUSY_MS)
     return retryAttempt(transition, id, {
@@ -247,10 +248,26 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   endJob(transition, id, job.lastFailure ?? noProviderOutcome, { funnel })
 }
 
-/** Whether the job is larger than its user's limit. Every provider applies that, except her own. */
-function exceedsLimit(transition: Transition, job: Job, { refused }: Funnel): boolean {
-  const { mine } = transition.state.contacts
-  return refused[RefusalCode.limit] !== undefined && !silentPeers(transition, job).some((peer) => mine.includes(peer))
+/** Which of the network's limits the job exceeds, if a provider has said so. */
+function limitText(transition: Transition, { job }: Job): string | undefined {
+  return Object.values(transition.live(job).refused)
+    .map((refusal) => overLimitText(refusal.code, refusal))
+    .find(Boolean)
+}
+
+/** The network's limits hold at every provider, except the user's own and those that the job is known to fit. */
+function exceedsLimit(transition: Transition, job: Job): boolean {
+  const exempt = [...transition.state.contacts.mine, ...(job.fitting ?? [])]
+  return limitText(transition, job) !== undefined && !silentPeers(transition, job).some((peer) => exempt.includes(peer))
+}
+
+/** Whether the user has chosen the job's providers, and the owners of all that fit have refused it. */
+function isRefusedByAll(transition: Transition, job: Job): boolean {
+  const { fitting = [] } = job
+  const { refused } = transition.live(job.job)
+  const isChosen = chosenRules(rulesOf(transition.state, job)).length > 0
+  if (!isChosen || fitting.length === 0 || silentPeers(transition, job).length > 0) return false
+  return fitting.every((peer) => refused[peer]?.code === RefusalCode.notAllowed)
 }
 
 /** Why some providers were not asked, or empty. */

@@ -140,7 +140,7 @@ test('if nobody fits, the job fails at once and says how many were asked and why
   t.deepEqual(script.job().funnel.refused, { price: 2, 'not-allowed': 1 })
   t.regex(
     script.job().outcome?.detail ?? '',
-    /3 seen, 3 matched, 3 asked, 3 refused \(price 2, not allowed 1\), 0 bids/
+    /3 seen, 3 matched, 3 asked, 3 refused \(2 × price, 1 × not allowed\), 0 bids/
   )
   t.deepEqual(script.event('job:ended')?.funnel, script.job().funnel)
 })
@@ -201,7 +201,7 @@ test('the reasons why adverts do not fit are in the outcome', (t) => {
   script.pass(200)
   t.is(script.job().outcome?.cause, 'no-provider', 'after its time nothing else is awaited')
   t.deepEqual(script.job().funnel.unfit, unfit)
-  t.regex(script.job().outcome?.detail ?? '', /2 seen, 0 matched, the others do not fit \(claimed GPUs 2\)/)
+  t.regex(script.job().outcome?.detail ?? '', /2 seen, 0 matched, the others do not fit \(2 × claimed GPUs\)/)
 })
 
 test('if no group of equal versions is large enough, the funnel says so', (t) => {

@@ -53,7 +53,7 @@ export function LiveQuote({ of, ...props }: { of: Live<JobQuote> } & Omit<QuoteT
 
 export function QuoteText({ quote, billing, expectedMs }: QuoteTextProps): JSX.Element {
   const { data: spending } = useLive<LimitView>('limit', POLL_INTERVAL_MS)
-  const { prices, isPriceCeiling, unitsPerJob = 1, maxTimeMs } = quote
+  const { prices, isPriceCeiling, unitsPerJob = 1, maxTimeMs, maxTimeBy } = quote
   const charged = nonFreeRanges(prices)
   const [price = ''] = currentPriceLines({ ...quote, isPriceCeiling: false })
   const costOf = (ms: number): string =>
@@ -85,6 +85,7 @@ export function QuoteText({ quote, billing, expectedMs }: QuoteTextProps): JSX.E
       {maxTimeMs !== undefined && (
         <p>
           <strong>Time limit: {duration(maxTimeMs)}.</strong> It is stopped then
+          {maxTimeBy === 'network' && ", by the network's limit for other people's machines"}
           {/* Providers with a shorter limit accept only a job with the default. */}
           {maxTimeMs === DEFAULT_TERM_MS && ", or earlier if its provider's own limit is shorter"}.
         </p>

@@ -105,19 +105,27 @@ test.serial('the report equals the sum of the receipts that the requesters hold'
   )
   t.deepEqual(cellsOf(JSON.parse((await usage('--json')).stdout) as NetworkUsage), expected)
 
+  const idle = await lab.join('dora')
+  const haveReported = async (): Promise<boolean> => {
+    const laptops = (await anna.machines.list()).flatMap(({ peer, hasNeverProvided }) => (hasNeverProvided ? peer : []))
+    return [idle, ben, laptop].every(({ peer }) => laptops.includes(peer)) && !laptops.includes(den.peer)
+  }
+  await until(haveReported, 'the laptops have reported')
+  await lab.stop('dora')
+  t.like(await usage('--csv'), { code: 0, stderr: '' }, 'an offline laptop has no hours to report')
+
   await anna.memberAdmin.remove('ben')
   await lab.stop('cpus')
   const afterwards = await reportOf(anna)
   t.deepEqual(cellsOf(afterwards), expected, 'a removed member keeps his hours')
-  t.deepEqual(
-    missingOf(afterwards),
-    [`${cpus.peer} carl no-answer`, `${ben.peer} ben removed`, `${laptop.peer} ben removed`].sort()
-  )
+  t.deepEqual(missingOf(afterwards), [`${cpus.peer} carl no-answer`])
   const { stdout, stderr, code } = await usage()
-  t.is(code, 0)
+  t.deepEqual([code, (await usage('--csv')).code, (await usage('--json')).code], [125, 125, 125])
   t.regex(stdout, new RegExp(`^ben +\\S+ +${Math.round((100 * bensMs) / report.gpuMs)}%`, 'm'))
   t.regex(stdout, /^den +carl /m)
   t.regex(stderr, /not counted, did not answer: cpus \(carl\)/)
+  await anna.memberAdmin.remove('carl')
+  t.deepEqual(missingOf(await reportOf(anna)), [`${cpus.peer} carl removed`, `${den.peer} carl removed`].sort())
   t.like(await usage('--month', '2026-13'), { code: 2 })
 })
 

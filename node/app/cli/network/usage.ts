@@ -2,6 +2,7 @@
 import { csvLine } from '../../../core/text/csv.ts'
 import type { GpuTime, NetworkUsage } from '../../../jobs/usage/schema.ts'
 import type { Invocation } from '../../command/command.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { monthOf } from '../../command/month.ts'
 import { connect } from '../../connection/connect.ts'
 import { machineName, peerText } from '../../format/machines.ts'
@@ -11,16 +12,18 @@ import { HOUR_MS } from '../../format/units.ts'
 import { responseJson } from '../../http/client.ts'
 import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
 
-export async function showUsage(invocation: Invocation<{ month?: string; csv?: true }>): Promise<void> {
+export async function showUsage(invocation: Invocation<{ month?: string; csv?: true }>): Promise<ExitCode> {
   const { flags, output } = invocation
   const month = monthOf(flags.month, new Date())
   const client = await connect(invocation)
   const query = { fromAt: String(month.fromAt), toAt: String(month.toAt) }
   const usage = await responseJson(client.network.usage.$get({ query }))
-  if (output.json) return printJson(output, { month: month.name, ...usage })
-  if (flags.csv === true) printCsv(output.out, usage, month.name)
+  const uncounted = uncountedLines(usage)
+  if (output.json) printJson(output, { month: month.name, ...usage })
+  else if (flags.csv === true) printCsv(output.out, usage, month.name)
   else printTables(output, usage, month.name)
-  for (const line of uncountedLines(usage)) warn(output.err, line)
+  if (!output.json) for (const line of uncounted) warn(output.err, line)
+  return uncounted.length === 0 ? ExitCode.ok : ExitCode.badResult
 }
 
 function printTables({ out, err }: Output, usage: NetworkUsage, month: string): void {

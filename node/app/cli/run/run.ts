@@ -41,6 +41,7 @@ import { excludeFromUploads, rethrow } from '../../../files/ignored-results.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
+import { shortenedLines } from '../../format/time-limit.ts'
 import { printJobDetached } from '../../job-text/summary.ts'
 import { warnDetached } from './progress/give-up.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
@@ -226,7 +227,9 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     if (!output.json) out.line(job)
     const { priced, lines } = await detachedPrices(handover.client, job)
     if (output.json) printJson(output, { job, output: submitted.output, ...priced })
-    for (const line of lines) err.line(line)
+    // The job is submitted, so the command must not fail any more.
+    const view = await responseJson(handover.client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+    for (const line of [...lines, ...shortenedLines(view)]) err.line(line)
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
     printJobDetached(err, job)
     // The providers' answers take a second, which a script that submits many jobs must not pay for each.
@@ -236,9 +239,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   if (err.isBrief !== true) err.line(`job ${err.colors.bold(job)}`)
   if (needs.perNode === true && !maySpanNodes(needs) && needs.sync === undefined && options.isConverted !== true)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
-  const { submittedAt } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
-  steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
+  steps.done('pack', dir === '' ? 'no directory to upload' : packed, view.submittedAt)
+  for (const line of shortenedLines(view)) err.line(line)
   printUploadNotes(err, archive)
   // They are printed again if no provider meets them.
   if (err.isBrief !== true) printRestrictions(err, submitted.restrictedBy)

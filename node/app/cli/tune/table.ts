@@ -9,7 +9,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
 import { costFields, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
-import { trialState } from '../../../workloads/studies/state.ts'
+import { hasRun, trialState } from '../../../workloads/studies/state.ts'
 
 /** @param nowAt the current time, used for the duration of running trials */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {
@@ -33,8 +33,8 @@ export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialVi
       head: 'TOOK',
       leaveOut: 1,
       right: true,
-      cell: ({ startedAt, placedAt = startedAt, endedAt = nowAt }) =>
-        placedAt === undefined ? '' : duration(endedAt - placedAt)
+      cell: ({ startedAt, placedAt = startedAt, endedAt = nowAt, ...trial }) =>
+        placedAt === undefined || !hasRun(trial) ? '' : duration(endedAt - placedAt)
     }
   ])
 }

@@ -32,7 +32,7 @@ export function modelRoutes(context: ApiContext) {
       const { service, warnings } = await buildServiceSubmission(context, c.req.valid('json'))
       const limits = { budgetMicro: service.budgetMicroPerHour }
       // A replica that reaches its time limit is replaced.
-      const { maxTimeMs: _, ...quote } = await quoteOf(node, service.job, limits)
+      const { maxTimeMs: _, maxTimeBy: __, ...quote } = await quoteOf(node, service.job, limits)
       return c.json({ ...quote, summary: service.name, warnings })
     })
     .post('/run/model', serveBody, async (c) => {

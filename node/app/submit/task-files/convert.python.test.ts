@@ -241,9 +241,13 @@ test('Slurm: an array is a map whose pieces write their own logs', async (t) => 
 test("Slurm: an array's workers may run as long as one task, and at least a day", (t) => {
   const hours = ['1:00:00', '3-00'].map((time) => {
     const [step] = readStepsFile(printed(converted(t, `#SBATCH -a 1-2 -t ${time}\ntrue`)), {}, {}).steps
-    return (step?.job.needs.termMs ?? 0) / 3_600_000
+    const { termMs = 0, durationMs = 0 } = step?.job.needs ?? {}
+    return { term: termMs / 3_600_000, duration: durationMs / 3_600_000 }
   })
-  t.deepEqual(hours, [24, 72])
+  t.deepEqual(hours, [
+    { term: 24, duration: 1 },
+    { term: 72, duration: 0 }
+  ])
 })
 
 test('SkyPilot: unquoted booleans are spelled as in Python', (t) => {

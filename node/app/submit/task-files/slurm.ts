@@ -149,7 +149,10 @@ function convertGpus(task: Conversion, { options, at }: BatchScript, tasksOnNode
   return gpus
 }
 
-/** A map worker runs many array tasks, so their time limit is passed to each task, and can only raise the job's. */
+/**
+ * A map worker runs many array tasks, so their time limit is passed to each task, and can only raise the job's. A
+ * shorter one becomes the job's duration, so that a network's limit refuses the tasks instead of cutting them short.
+ */
 function convertTime(task: Conversion, { options: { time }, at }: BatchScript): string[] {
   const { maxTime } = task.typed.flags
   if (maxTime !== undefined)
@@ -158,6 +161,7 @@ function convertTime(task: Conversion, { options: { time }, at }: BatchScript): 
   const minutes = limitMinutes(time)
   if (!(minutes > 0)) return task.refuse(at('time'), 'a job needs a time limit; pass one, such as --max-time 12h') ?? []
   if (task.map === undefined || minutes * MINUTE_MS > DEFAULT_TERM_MS) task.set('maxTime', at('time'), `${minutes}m`)
+  else task.set('duration', at('time'), `${minutes}m`)
   return task.map === undefined ? [] : [`--seconds=${minutes * 60}`]
 }
 

@@ -19,7 +19,7 @@ import { KnownLinks } from '../../history/known-links.ts'
 import { Models } from '../../../files/models/models.ts'
 import { StoredTokens } from '../../../files/web/stored-tokens.ts'
 import { Receipts } from '../../receipts/receipts.ts'
-import { EndedJobs } from '../ended-jobs.ts'
+import { EndedJobs, type EndedJobsOptions } from '../ended-jobs.ts'
 import { createStateMachine, type StateMachineOverrides } from '../host/state-machine.ts'
 import type { Fold } from '../../../core/store/snapshot.ts'
 import { BlobStore } from '../../../files/transfer/blobs.ts'
@@ -36,7 +36,9 @@ const LOOKUP_LIMIT = 32
 
 /** @returns the stores, and the state recovered from the journal */
 export async function openRecords(
-  foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
+  foundation: Foundation &
+    Pick<OwnSetsOptions, 'keptSource'> &
+    Pick<EndedJobsOptions, 'managed'> & { p2p: Pick<P2p, 'lookup'> },
   stateMachineOverrides: StateMachineOverrides | undefined,
   cleanup: AsyncDisposableStack
 ) {
@@ -104,7 +106,7 @@ export async function openRecords(
   )
   await costLedger.open()
   cleanup.defer(async () => await costLedger.close())
-  const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config })
+  const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config, managed: foundation.managed })
   // This resets the volatile fields, so adding one needs no migration.
   const state = await endedJobs.settle(withoutVolatile(recovered.state), store, stateMachine.applyAll)
   /** Other requesters' jobs that have run here. */

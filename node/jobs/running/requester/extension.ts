@@ -22,6 +22,7 @@ const WAIT_OBSTACLES = {
 
 const TERM_LIMITS: Readonly<Record<TermLimit['by'], string>> = {
   'max-term': 'allows no longer jobs',
+  network: "applies the network's longest time, which an admin raises with `swarm network limit --max-time TIME`",
   hours: 'is not offered for that long',
   reservation: 'has reserved its GPUs or CPUs for a queued job',
   'strangers-share': 'runs it ahead of its queue, as a short job'

@@ -36,6 +36,7 @@ import { trackStoredResult } from './results/stored-result.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
 import { SecretGuard } from '../../secrets/guard.ts'
 import { Submitter } from './submitter.ts'
+import { expectedTimeLimit, type TimeLimit } from '../time-limit.ts'
 import { jobView } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
@@ -233,6 +234,10 @@ export class RequesterSide {
     return await quote(job, { inquiries, state: this.#state.requester, only, audience })
   }
 
+  timeLimit(termMs: number, audience: readonly PeerId[] | undefined): TimeLimit {
+    return expectedTimeLimit(this.#state.requester, { termMs, audience }, this.parts.managed.roll?.limits)
+  }
+
   async providers(needs: Requirements, options: ProviderSearch = {}): Promise<ProviderQueryResult> {
     this.parts.stopping.signal.throwIfAborted()
     return await findProviders(this.parts, this.#pastRuns, needs, options)
@@ -290,7 +295,8 @@ export class RequesterSide {
     const found = ownValue(this.#state.requester.jobs, job)
     if (found === undefined)
       throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${job}; \`swarm job list\` shows its jobs`)
-    return this.#withConfirmation(jobView(this.#state, found, this.parts.files.get(job), this.parts.clock.wallMs()))
+    const { files, clock, managed } = this.parts
+    return this.#withConfirmation(jobView(this.#state, found, files.get(job), clock.wallMs(), managed.roll?.limits))
   }
 
   #withConfirmation(view: Job.JobView): Job.JobView {

@@ -21,7 +21,8 @@ import { type DownloadedResult, WorkerLink, type WorkerLinkOptions } from './wor
 import { ReplicaState } from '../../base/replicas/state.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
-import { JobPhase, type JobSubmission } from '../../../jobs/job.ts'
+import { JobPhase, type JobSubmission, type JobView } from '../../../jobs/job.ts'
+import { imposedLimit } from '../../../jobs/running/imposed-limit.ts'
 
 /** The worker's port inside the sandbox. Other programs rarely use it. */
 const PORT = 20_070
@@ -30,7 +31,6 @@ const STARTUP_TIMEOUT_MS = 120_000
 /** How long pieces are held back after a node restart for a worker that has not reported. */
 const REPORT_WAIT_MS = 60_000
 const CRASHED_JOB_REASON = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
-const TOO_LONG_REASON = "it did not end within its worker's time limit: raise --max-time, or use smaller pieces"
 const WRONG_RESULTS_REASON = 'its results were wrong'
 /** The map fails after this many consecutive workers were dropped. */
 const MAX_DROPPED_WORKERS = 3
@@ -371,12 +371,13 @@ export class Workers {
     inFlight?.end()
     this.#linked.delete(replica.id)
     const { node, dispatcher, onLost } = this.#options
-    const cause = node.job(replica.id).outcome?.cause
+    const job = node.job(replica.id)
+    const cause = job.outcome?.cause
     // Only a worker's first piece has had the whole term. A later one may fit into another worker's.
     const isTooLong = !hasAnswered && (replica.isTermEnding || cause === EndCause.termOver)
     const hasCrashed = PIECE_FAULT_CAUSES.includes(cause)
     const piece = dispatcher.leave(replica.id, fault !== undefined || hasCrashed || isTooLong)
-    if (piece !== undefined) onLost(piece, provider, fault ?? (hasCrashed ? CRASHED_JOB_REASON : TOO_LONG_REASON))
+    if (piece !== undefined) onLost(piece, provider, fault ?? (hasCrashed ? CRASHED_JOB_REASON : tooLongReason(job)))
   }
 
   #updateInFlight(linked: ConnectedWorker): void {
@@ -387,6 +388,13 @@ export class Workers {
       linked.inFlight = undefined
     }
   }
+}
+
+function tooLongReason(job: JobView): string {
+  const limit = imposedLimit(job)
+  return limit === undefined
+    ? "it did not end within its worker's time limit: raise --max-time, or use smaller pieces"
+    : `it did not end within ${limit.name}: use smaller pieces, or ${limit.advice}`
 }
 
 function isActive({ isPlaced, state }: Replica): boolean {
