@@ -16,7 +16,14 @@ export function deputyViewOf(
   list: Partial<Record<SectionName, Section<unknown>>> = {}
 ): DeputyView {
   const section = (rows: unknown[] = []): Section<unknown> => ({ rows, lacks: 'none' })
-  const sections = { rows: section(jobs), jobs: section(jobs), maps: section(), studies: section(), steps: section() }
+  const sections = {
+    rows: section(jobs),
+    jobs: section(jobs),
+    maps: section(),
+    studies: section(),
+    steps: section(),
+    services: section()
+  }
   return {
     host: { peer: 'host', name: 'gpubox' },
     since: 1,

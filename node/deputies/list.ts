@@ -7,6 +7,7 @@ import { JobSchema } from '../jobs/job-schema.ts'
 import { ParentSchema, WorkloadRowSchema } from '../workloads/list/schema.ts'
 import { MapSchema } from '../workloads/maps/schema.ts'
 import { StepsSchema } from '../workloads/pipelines/schema.ts'
+import { ServiceSchema } from '../workloads/serving/schema.ts'
 import { StudySchema } from '../workloads/studies/schema.ts'
 import type { DeputyReport } from './report.ts'
 
@@ -26,7 +27,8 @@ export const ROW_SCHEMAS = {
   jobs: ListedJobSchema,
   maps: MapSchema,
   studies: StudySchema,
-  steps: StepsSchema
+  steps: StepsSchema,
+  services: ServiceSchema
 }
 
 export type SectionName = keyof typeof ROW_SCHEMAS

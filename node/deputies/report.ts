@@ -10,12 +10,15 @@ export const UncollectedSchema = z.object({
 })
 export type Uncollected = z.infer<typeof UncollectedSchema>
 
-export const NamedWorkSchema = UncollectedSchema.omit({ deletesAt: true })
+export const NamedWorkSchema = UncollectedSchema.omit({ deletesAt: true }).extend({
+  kind: z.enum([...UncollectedSchema.shape.kind.options, 'service'])
+})
+export type NamedWork = z.infer<typeof NamedWorkSchema>
 
 export const DeputyReportSchema = z.object({
   at: Count.describe("when the deputy wrote it, by the host's clock"),
   peer: z.string().max(128).describe("the deputy's peer ID"),
-  isBusy: z.boolean().describe('whether work waits or runs'),
+  isBusy: z.boolean().describe('whether work waits or runs, as a service does until it is stopped'),
   isReceiving: z.boolean().optional().describe("whether a job's result is on its way to the deputy"),
   unfinished: z.array(NamedWorkSchema).optional().describe('the work that waits or runs'),
   nextDeletionAt: Count.optional().describe('when the next result is due, collected or not'),

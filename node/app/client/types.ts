@@ -4868,14 +4868,14 @@ export interface Operations {
                   at: number
                   /** the deputy's peer ID */
                   peer: string
-                  /** whether work waits or runs */
+                  /** whether work waits or runs, as a service does until it is stopped */
                   isBusy: boolean
                   /** whether a job's result is on its way to the deputy */
                   isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{
-                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                         /** the job's ID, or the workload's name */
                         id: string
                         name: string
@@ -4901,7 +4901,7 @@ export interface Operations {
             /** what was deleted with it, until the user chooses the host again */
             lost?:
               | Array<{
-                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                   /** the job's ID, or the workload's name */
                   id: string
                   name: string
@@ -4962,14 +4962,14 @@ export interface Operations {
                   at: number
                   /** the deputy's peer ID */
                   peer: string
-                  /** whether work waits or runs */
+                  /** whether work waits or runs, as a service does until it is stopped */
                   isBusy: boolean
                   /** whether a job's result is on its way to the deputy */
                   isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{
-                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                         /** the job's ID, or the workload's name */
                         id: string
                         name: string
@@ -4995,7 +4995,7 @@ export interface Operations {
             /** what was deleted with it, until the user chooses the host again */
             lost?:
               | Array<{
-                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                   /** the job's ID, or the workload's name */
                   id: string
                   name: string
@@ -5068,14 +5068,14 @@ export interface Operations {
                   at: number
                   /** the deputy's peer ID */
                   peer: string
-                  /** whether work waits or runs */
+                  /** whether work waits or runs, as a service does until it is stopped */
                   isBusy: boolean
                   /** whether a job's result is on its way to the deputy */
                   isReceiving?: boolean | undefined
                   /** the work that waits or runs */
                   unfinished?:
                     | Array<{
-                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                         /** the job's ID, or the workload's name */
                         id: string
                         name: string
@@ -5101,7 +5101,7 @@ export interface Operations {
             /** what was deleted with it, until the user chooses the host again */
             lost?:
               | Array<{
-                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                   /** the job's ID, or the workload's name */
                   id: string
                   name: string
@@ -5158,7 +5158,7 @@ export interface Operations {
             /** what was deleted with it, until the user chooses the host again */
             lost?:
               | Array<{
-                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
                   /** the job's ID, or the workload's name */
                   id: string
                   name: string

@@ -11,14 +11,15 @@ const MAX_SECTION_CHARS = 256 << 10
 export async function listingOf(client: ApiClient): Promise<DeputyList> {
   const fetchPage = async (group: 'true' | 'false'): Promise<GroupedPage> =>
     (await responseJson(client.jobs.$get({ query: { group, limit: String(MAX_JOBS) } }))) as GroupedPage
-  const [rows, jobs, maps, studies, steps] = await Promise.all([
+  const [rows, jobs, maps, studies, steps, services] = await Promise.all([
     fetchPage('true').then((page) => bounded(rowsOf([page]), page.next), unknownSection),
     fetchPage('false').then((page) => bounded(page.jobs, page.next), unknownSection),
     responseJson(client.maps.$get()).then((list) => bounded(list.maps), unknownSection),
     responseJson(client.studies.$get()).then((list) => bounded(list.studies), unknownSection),
-    responseJson(client.steps.$get()).then((list) => bounded(list.steps), unknownSection)
+    responseJson(client.steps.$get()).then((list) => bounded(list.steps), unknownSection),
+    responseJson(client.services.$get()).then((list) => bounded(list.services), unknownSection)
   ])
-  return { rows, jobs, maps, studies, steps } as DeputyList
+  return { rows, jobs, maps, studies, steps, services } as DeputyList
 }
 
 /** @param next set if the node has older rows */

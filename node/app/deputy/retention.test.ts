@@ -28,7 +28,7 @@ interface View {
 /** A deputy whose node has only jobs and maps. Each use of `retention` is a restart. */
 async function deputy(t: ExecutionContext) {
   const root = await scratch(t)
-  const node = { now: START_AT, jobs: [] as View[], maps: [] as View[], pendingDeletions: 0 }
+  const node = { now: START_AT, jobs: [] as View[], maps: [] as View[], services: [] as object[], pendingDeletions: 0 }
   const answer = (method: string, { pathname, searchParams }: URL): unknown => {
     const [, , kind, id] = pathname.split('/')
     const name = searchParams.get('name')
@@ -39,7 +39,8 @@ async function deputy(t: ExecutionContext) {
         jobs: node.jobs.filter((job) => job.name === (name ?? job.name)),
         maps: node.maps,
         studies: [],
-        steps: []
+        steps: [],
+        services: node.services
       }
     const view = [...node.jobs, ...node.maps].find((each) => (each.job ?? each.name) === id)
     if (method === 'DELETE') node.maps = node.maps.filter((map) => map !== view)

@@ -159,7 +159,7 @@ export class Retention {
         if (inputs.includes(reference)) await this.#checkKept(id, ledger)
         if (!ledger.needed.includes(keyOf(id))) ledger.needed.push(keyOf(id))
       }
-      this.#submittedAt.set(this.#folderOf(submission.output), this.#now())
+      if (submission.output !== undefined) this.#submittedAt.set(this.#folderOf(submission.output), this.#now())
     })
   }
 
@@ -268,7 +268,7 @@ async function record({ results }: Ledger, { kind, id, name, output, endedAt }: 
   // A deleted workload that is still listed was not removed before a crash, so its deletion begins again.
   if (known?.endedAt === endedAt && (kind === 'job' || known?.deletedAt === undefined)) return
   delete results[key]
-  if (endedAt === undefined) return
+  if (endedAt === undefined || kind === 'service') return
   const hasFiles = kind !== 'job' || ((await readdir(output).catch(unlessMissing)) ?? []).length > 0
   if (hasFiles) results[key] = { kind, id, name, output, endedAt }
 }

@@ -1,18 +1,19 @@
 /** Describes all kinds of work on a node alike, as far as retention needs it. */
 import { join } from 'node:path'
-import type { Uncollected } from '../../deputies/report.ts'
+import type { NamedWork } from '../../deputies/report.ts'
 import { JobPhase, type JobSources, type ListedJob } from '../../jobs/job.ts'
 import { WORKLOAD_NAME_PATTERN, WorkloadFolder } from '../../workloads/base/workload-folder.ts'
 import { hasFailed, mapRow, pipelineRow, studyRow, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { type ApiClient, NodeAnswerError, responseJson } from '../http/client.ts'
-import type { OwnerState } from '../remote/snapshot-store.ts'
+import { type OwnerState, serviceOwnerState } from '../remote/snapshot-store.ts'
 
-export type WorkId = Pick<Uncollected, 'kind' | 'id'>
+export type WorkId = Pick<NamedWork, 'kind' | 'id'>
 
 export interface Work extends WorkId {
   name: string
+  /** Empty for a service, which has no results. */
   output: string
-  /** Undefined while it waits or runs. */
+  /** Undefined while it waits or runs. A service never ends: stopping removes it. */
   endedAt: number | undefined
   /** An interrupted study has no time of its end, so `endedAt` is that of its submission. */
   isUndated?: boolean
@@ -27,7 +28,8 @@ export const ROUTES: Readonly<Record<WorkId['kind'], string>> = {
   job: 'jobs',
   map: 'maps',
   study: 'studies',
-  pipeline: 'steps'
+  pipeline: 'steps',
+  service: 'services'
 }
 
 /** The work that an API path such as `/v1/maps/NAME/wait` is about. */
@@ -46,9 +48,11 @@ export async function savedJobs(dataDir: string, { kind, id }: WorkId): Promise<
   if (kind === 'job' || !WORKLOAD_NAME_PATTERN.test(id)) return []
   type Saved = { job: JobSources } | { steps: Array<{ job: JobSources }> }
   const folder = new WorkloadFolder<Saved>(join(dataDir, ROUTES[kind], id), kind === 'pipeline' ? 'steps' : kind)
-  const saved = await folder.read()
-  if (saved === undefined) return []
-  return 'steps' in saved ? saved.steps.map(({ job }) => job) : [saved.job]
+  // A service returns to its previous version if an update fails.
+  const versions = [await folder.read(), kind === 'service' ? await folder.rollback.read() : undefined]
+  return versions
+    .filter((saved) => saved !== undefined)
+    .flatMap((saved) => ('steps' in saved ? saved.steps.map(({ job }) => job) : [saved.job]))
 }
 
 export class NodeWork {
@@ -75,6 +79,7 @@ export class NodeWork {
     const { maps } = await responseJson(this.#client.maps.$get())
     const { studies } = await responseJson(this.#client.studies.$get())
     const { steps: pipelines } = await responseJson(this.#client.steps.$get())
+    const { services } = await responseJson(this.#client.services.$get())
     const steps = pipelines.flatMap((pipeline) => pipeline.steps)
     const allMaps = maps.map((view) => workloadWork('map', mapRow(view), view.output))
     const ofSteps = allMaps.filter(({ name, output }) =>
@@ -83,7 +88,8 @@ export class NodeWork {
     const submitted = [
       ...allMaps.filter((map) => !ofSteps.includes(map)),
       ...studies.map((view) => workloadWork('study', studyRow(view), view.output)),
-      ...pipelines.map((view) => workloadWork('pipeline', pipelineRow(view), view.output))
+      ...pipelines.map((view) => workloadWork('pipeline', pipelineRow(view), view.output)),
+      ...services.map(serviceWork)
     ]
     return { submitted, ofSteps }
   }
@@ -121,6 +127,7 @@ export class NodeWork {
     if (kind === 'map') await responseJson(this.#client.maps[':map'].stop.$post({ param: { map: id } }))
     if (kind === 'study') await responseJson(this.#client.studies[':study'].stop.$post({ param: { study: id } }))
     if (kind === 'pipeline') await responseJson(this.#client.steps[':steps'].stop.$post({ param: { steps: id } }))
+    if (kind === 'service') await responseJson(this.#client.services[':service'].$delete({ param: { service: id } }))
   }
 
   /** Removes a workload that has ended. Jobs stay in the history. */
@@ -136,6 +143,8 @@ export class NodeWork {
         const { phase } = await responseJson(this.#client.jobs[':job'].$get({ param: { job: id } }))
         return phase === JobPhase.ended ? 'gone' : 'running'
       }
+      if (kind === 'service')
+        return serviceOwnerState(await responseJson(this.#client.services[':service'].$get({ param: { service: id } })))
       const { state } = await this.#workload(kind, id)
       return state === 'running' ? 'running' : 'idle'
     } catch (error) {
@@ -172,6 +181,10 @@ function jobWork({ job, name, output, phase, submittedAt, endedAt = submittedAt,
     isResumable: false,
     mayGetFiles: mayGetFiles === true
   }
+}
+
+function serviceWork({ name }: { name: string }): Work {
+  return { kind: 'service', id: name, name, output: '', endedAt: undefined, isResumable: false, mayGetFiles: false }
 }
 
 function workloadWork(kind: Work['kind'], row: WorkloadRow, output: string): Work {

@@ -19,6 +19,7 @@ export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
   replicas?: string | ServicePlan['replicas']
   replace?: true
   adapter?: string
+  on?: string
 }
 
 export function addServeFlags<C extends Command>(serve: C): C {
@@ -29,6 +30,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
       "service name; reusing a name updates that service without downtime (default: the program's name)"
     )
     .option('--replicas <N>', 'number of replicas (one job each), or an autoscaling range like 1..8 (default: 1)')
+    .option('--on <HOST>', 'run the service on your deputy (@deputy) or an SSH host, so that this machine may sleep')
     .option(
       '--adapter <DIR>',
       'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it',

@@ -5,9 +5,9 @@ import { UsageError } from '../command/errors.ts'
 export const DEPUTY = '@deputy'
 
 const REMOTE_COMMANDS =
-  'run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|job (?:list|show|logs|wait|result|apply|stop|again|extend|replace|exec|debug)'
+  'run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|serve(?! (?:join|leave|schema)\\b)|job (?:list|show|logs|wait|result|apply|stop|again|extend|replace|exec|debug)'
 /** Job-related commands that cannot run remotely. Running them locally would silently ignore SWARM_ON. */
-const UNSUPPORTED = /^(?:job|serve|dev|notebook|mcp|ssh|ssh-config)(?: |$)/
+const UNSUPPORTED = /^(?:job|dev|notebook|mcp|ssh|ssh-config)(?: |$)/
 
 /**
  * Returns whether the command should run on the remote host.

@@ -6,6 +6,7 @@ import { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { otherClaimant } from '../../core/disk/shared-folder.ts'
 import type { JobSources } from '../../jobs/job.ts'
+import type { ServiceView } from '../../workloads/serving/setup.ts'
 import type { Invocation } from '../command/command.ts'
 import { describeFailure } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -20,7 +21,7 @@ import { ApiError } from '../schema/errors.ts'
 import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type FileToSend, joinFiles } from './joined-files.ts'
-import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
+import { type OwnerState, serviceOwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
   type Admission,
   type DatasetSnapshot,
@@ -193,8 +194,10 @@ export async function forwardToNode({ socket, store, retention, stream, method, 
 /** The state of the job or workload that owns a snapshot. `owner` is its API path. */
 async function fetchOwnerState(socket: string, owner: string): Promise<OwnerState> {
   const response = await nodeRequest(socket, `http://localhost${owner}`)
-  const { phase, state = 'running' } = (await response.json()) as { phase?: string; state?: string }
+  const view = (await response.json()) as { phase?: string; state?: string }
+  const { phase, state = 'running' } = view
   if (response.status === 404 || phase === 'ended') return 'gone'
+  if (response.ok && owner.startsWith('/v1/services/')) return serviceOwnerState(view as ServiceView)
   return state === 'running' ? 'running' : 'idle'
 }
 

@@ -201,7 +201,7 @@ export class HostProxy {
   async #upload(body: Submission, signal: AbortSignal): Promise<{ upload: Upload; logins: NeededLogins | undefined }> {
     const { link, rules, admission, results, note } = this.#options
     this.followCommand = undefined
-    // The jobs of maps, studies and pipelines notify nobody.
+    // The jobs of workloads notify nobody.
     if ('source' in body) rules.applyNotifySetting(body)
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {

@@ -25,6 +25,7 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { MAX_COPY_BYTES } from '../../files/data/dataset-copies.ts'
 import { type Write, writeTree } from '../../files/tree/writer.ts'
+import type { ServiceView } from '../../workloads/serving/setup.ts'
 import { inBatches, JoinedFiles, UnreadFileError } from './joined-files.ts'
 import type { Entry, FileEntry, Footprint, Snapshots } from './wire.ts'
 
@@ -47,8 +48,14 @@ interface Claim {
   owner?: string
 }
 
-/** An idle workload has ended, but can be resumed. */
+/** An idle workload needs only its latest submission, such as one that has ended and can be resumed. */
 export type OwnerState = 'running' | 'idle' | 'gone'
+
+/** A service needs its earlier submissions as long as their replicas run, or it may roll back to one. */
+export function serviceOwnerState({ state, takenBack, generation, replicas }: ServiceView): OwnerState {
+  const isRolledOut = state === 'ready' && replicas.every((replica) => replica.generation === generation)
+  return isRolledOut && takenBack === undefined ? 'idle' : 'running'
+}
 
 interface SweepOptions {
   now?: number

@@ -1,4 +1,4 @@
-/** The parts of a job, study, map or pipeline request that refer to files and to earlier work. */
+/** The parts of a job's or a workload's request that refer to files and to earlier work. */
 import type { Placement } from '../../files/archive/include/included.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
 import { jobAddress, jobInAddress } from '../../files/data/address.ts'
@@ -37,11 +37,14 @@ interface Inputs {
 type Variables = Record<string, string>
 type Program = Folder & { job: Job; env: Variables }
 
-/** The fields of a job, study, map or pipeline request that refer to files. */
-export type Submission = { output: string; check?: { program?: string[] } } & (
+type Service = Program & { name: string; replicas: unknown; tuning?: object; timeZone?: string }
+
+/** The fields of a job's or a workload's request that refer to files. A service has no `output`. */
+export type Submission = { output?: string; check?: { program?: string[] } } & (
   | (Job & { source: Folder; env: Variables })
   | Program
   | (Program & Inputs)
+  | Service
   | { file?: string; steps: Array<Program & { name: string; map?: Inputs }> }
 )
 
@@ -51,6 +54,10 @@ export interface Part {
   folder: Folder
   env: Variables
   map?: Inputs | undefined
+}
+
+export function isService(body: Submission): body is Service {
+  return 'replicas' in body
 }
 
 export function partsOf(body: Submission): Part[] {

@@ -25,7 +25,7 @@ import {
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow } from './entries.ts'
-import { type Part, type Job, partsOf, type Submission } from './submission.ts'
+import { isService, type Part, type Job, partsOf, type Submission } from './submission.ts'
 import { LocalFiles, type ReadOptions, type SendFiles } from './local-files.ts'
 import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots } from './wire.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
@@ -75,7 +75,13 @@ export class Upload {
   async add(body: Submission): Promise<void> {
     if (body.check?.program !== undefined)
       throw new UnsupportedOnHostError('--compare', 'it would run on the host; use --tolerance')
-    const results = resultPaths(body.output, 'steps' in body ? body.steps : undefined)
+    if (isService(body) && body.tuning !== undefined)
+      throw new UnsupportedOnHostError(
+        '`fineTuning`',
+        'remove that section; train with `swarm finetune`, and serve its result with --adapter'
+      )
+    const { output } = body
+    const results = output === undefined ? [] : resultPaths(output, 'steps' in body ? body.steps : undefined)
     const pipelineFile = 'steps' in body ? body.file : undefined
     for (const part of partsOf(body)) {
       const { job, folder } = part
@@ -85,9 +91,9 @@ export class Upload {
       const included = includedOf(dir, job)
       await this.#addPackages(job)
       const excludedPaths = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
-      excludedPaths.push(body.output)
-      if (!('source' in body)) {
-        for (const note of await outputNote(dir, body.output)) this.leftOut.add(note)
+      if (output !== undefined) excludedPaths.push(output)
+      if (output !== undefined && !('source' in body)) {
+        for (const note of await outputNote(dir, output)) this.leftOut.add(note)
       }
       if (dir !== '')
         folder.dir = await this.#addProject(dir, job, [...(folder.without ?? []), ...excludedPaths], included)

@@ -67,7 +67,7 @@ export interface Collected {
 }
 
 /** Requests that start a job or workload. */
-export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps)$/
+export const SUBMISSION = /^POST \/v1\/(?:jobs|maps|studies|steps|services)$/
 
 /** Adds a JSON-encoded query parameter. JSON can also carry file names that are not valid UTF-8. */
 export function withArgument(path: string, argument: unknown): string {

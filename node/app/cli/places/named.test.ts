@@ -155,5 +155,6 @@ test.serial('each command of --on looks in both places, unless it names no work'
   const others = pathsOf(await createProgram([])).filter((path) => supportsOn(path) && !namingOf(path, invocation))
   const lists = ['ps', 'job list', 'map list', 'tune list', 'pipeline list']
   const withoutNames = ['run', 'map', 'tune', 'tune schema', 'pipeline', 'queue', 'providers']
-  t.deepEqual(others.toSorted(), [...lists, ...withoutNames].toSorted())
+  const ofJobs = others.filter((path) => !path.startsWith('serve'))
+  t.deepEqual(ofJobs.toSorted(), [...lists, ...withoutNames].toSorted())
 })

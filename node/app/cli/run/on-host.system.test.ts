@@ -205,7 +205,7 @@ withSshd('a pipeline, a study and a map are collected later [needs root, sshd]',
 withSshd('other commands, and hosts without a working Swarm, are refused by name [needs root, sshd]', async (t) => {
   const { dir, run } = laptopAndHost(t)
   t.regex((await run(2, '--on', 'lab', 'stop')).stderr, /--on does not apply to `swarm stop`/)
-  t.regex((await run(2, 'serve', 'list')).stderr, /SWARM_ON does not apply/)
+  t.regex((await run(2, 'dev', 'list')).stderr, /SWARM_ON does not apply/)
   t.regex((await run(2, '--on=-V', 'ps')).stderr, /'-V' is not a host/)
   t.false(existsSync(`${dir}/ssh.pid`))
   write(dir, { 'host/host/machine': 'login7' })

@@ -5,6 +5,7 @@ import { collectRepeated } from '../../submit/job/flags.ts'
 import { addServeFlags } from '../../engines/flags.ts'
 
 const SERVICE_ARGUMENT = new Argument('<service>', 'name of a service')
+const LOCAL_COMMANDS = ['join', 'leave', 'schema']
 const loadManage = () => import('./manage.ts')
 const loadShare = () => import('./share.ts')
 
@@ -46,6 +47,14 @@ export function addServeCommands(program: Command): void {
     .runs(loadShare, 'openToNetwork')
     .argument('<address>', 'port to listen on, like 8080, or a local address and port')
   add('close', 'stop exposing services to other machines').runs(loadShare, 'closeToNetwork')
+  addHostFlag(serve)
+}
+
+function addHostFlag(parent: Command): void {
+  for (const command of parent.commands.filter((each) => !LOCAL_COMMANDS.includes(each.name()))) {
+    command.option('--on <HOST>', 'where the service runs: @deputy or an SSH host')
+    addHostFlag(command)
+  }
 }
 
 function addKeyCommands(serve: Command): void {

@@ -8,9 +8,8 @@ import { findNode } from '../../connection/connect.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
-import { type Output, printJson, processOutput, type Sink, warn } from '../../terminal/output.ts'
+import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
-import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { printHubs, withHubNotices } from '../../connection/hub-notices.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
@@ -26,7 +25,7 @@ import {
   serviceRateText,
   warmText
 } from '../../format/service.ts'
-import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
+import type { ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
@@ -43,8 +42,7 @@ import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
-export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<number> {
-  const invocation = withFlagsAfterFile(rawInvocation)
+export async function serve(invocation: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const node = await findNode(flags, env)
@@ -111,13 +109,6 @@ function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocati
     { job, variables },
     { job: { ...tuning.job, data }, variables }
   ]
-}
-
-function withFlagsAfterFile(rawInvocation: Invocation<ServeFlags>): Invocation<ServeFlags> {
-  const [file = '', ...rest] = rawInvocation.args
-  if (!isYamlFile(file) && !isHubAddress(file)) return rawInvocation
-  const { flags, args } = flagsAroundFile('serve', rawInvocation.flags, rest, addServeFlags)
-  return { ...rawInvocation, flags, args: [file, ...args], output: processOutput(flags.json === true) }
 }
 
 async function printReplicaChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {

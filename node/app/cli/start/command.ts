@@ -29,7 +29,10 @@ export function swarm(argv: readonly string[]): Command {
 }
 
 function withHostFlag(action: Action<object>, path: string): Action<{ on?: string }> {
-  return async (invocation) => {
+  return async (parsed) => {
+    // `--on` may follow a model or a service file.
+    const invocation =
+      path === 'swarm serve' ? (await import('../serve/after-file.ts')).withFlagsAfterFile(parsed) : parsed
     const { on, ...flags } = invocation.flags
     const host = on ?? (invocation.env['SWARM_ON'] || undefined)
     const command = path.replace('swarm ', '')
