@@ -196,11 +196,14 @@ function microToStart(job: Job, bids: readonly Priced[]): number {
 
 /**
  * The run time that a job must be able to pay for. After a restart its declared duration is ignored, because the
- * remaining part is unknown.
+ * remaining part is unknown. So is that of a map's worker, which may be the time limit of its pieces.
  */
 function neededMs(job: Job): number {
-  const { durationMs, termMs } = job.spec.needs
-  return Math.max(MIN_PAID_MS, lastStarted(job) > 0 ? 0 : Math.ceil(Math.min(durationMs, termMs)) + MAX_UNPAID_MS)
+  const { durationMs, termMs, divisible } = job.spec.needs
+  return Math.max(
+    MIN_PAID_MS,
+    lastStarted(job) > 0 || divisible === true ? 0 : Math.ceil(Math.min(durationMs, termMs)) + MAX_UNPAID_MS
+  )
 }
 
 export function isKnownProvider({ state }: Payer, { spec }: PayingJob, peer: PeerId): boolean {
