@@ -6460,6 +6460,8 @@ export interface Operations {
         peer: string
         models: Array<string>
         expiresAt?: number | undefined
+        /** for your own service: where it runs, as in `--on` and in order of preference; `@here` is this node */
+        places?: Array<string> | undefined
       }>
       /** what cannot be read or resumed, with the cause and the next step; absent if there is none */
       damaged?:
@@ -6609,8 +6611,13 @@ export interface Operations {
   /** Accept an invitation to another node's service */
   'POST /v1/sharing/joined': {
     body: {
+      /** several, separated by commas, are tried in order */
       invitation: string
       name?: string | undefined
+      /** for your own service: where it runs, as in `--on` */
+      on?: string | undefined
+      /** with `on`: use it only while the other places are down */
+      isStandby?: boolean | undefined
     }
     answer: {
       name: string
@@ -6618,11 +6625,14 @@ export interface Operations {
       peer: string
       models: Array<string>
       expiresAt?: number | undefined
+      /** for your own service: where it runs, as in `--on` and in order of preference; `@here` is this node */
+      places?: Array<string> | undefined
     }
   }
   /** Stop using another node's service */
   'DELETE /v1/sharing/joined/:name': {
     params: { name: string }
+    query?: { on?: string | undefined }
     answer: {
       left: boolean
     }

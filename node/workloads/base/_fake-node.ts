@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
@@ -35,7 +36,7 @@ export class FakeNode implements ReplicaNode {
   readonly invited = new ServiceInvitations({
     network: 'fake',
     p2p: { self: this.identity.peer, addrs: () => [], learn: () => {} },
-    client: { service: async (peer, key) => await this.#visit(peer, key) },
+    client: { service: async (peer, key, signal) => await this.#visit(peer, key, signal) },
     isBanned: () => false,
     sign: this.identity.sign,
     verify: createVerify()
@@ -211,10 +212,24 @@ export class FakeNode implements ReplicaNode {
     running.ended.resolve()
   }
 
-  async #visit(peer: PeerId, key: string): Promise<Duplex> {
-    const [near, far] = duplexPair()
-    const take = await nodes.get(peer)?.invited.admit(key, this.identity.peer)
-    take?.(far)
+  /** As a laptop that sleeps: its guests' connections stay open, and nothing arrives. */
+  isAsleep = false
+
+  async #visit(peer: PeerId, key: string, signal?: AbortSignal): Promise<Duplex> {
+    const other = nodes.get(peer)
+    if (other === undefined) throw new Error('no route')
+    if (other.isAsleep) await delay(60_000, undefined, { signal })
+    const take = await other.invited.admit(key, this.identity.peer)
+    const [near, nearLink] = duplexPair()
+    const [farLink, far] = duplexPair()
+    for (const [from, to, end] of [
+      [nearLink, farLink, near],
+      [farLink, nearLink, far]
+    ] as const) {
+      from.on('data', (chunk) => other.isAsleep || to.write(chunk)).on('error', () => {})
+      for (const event of ['finish', 'close']) end.once(event, () => other.isAsleep || to.end())
+    }
+    take(far)
     return near
   }
 

@@ -30,7 +30,9 @@ const SCHEMAS: Readonly<Record<string, z.ZodType>> = {
     key: Text,
     network: z.object({ host: Text, port: z.number() }).optional()
   }),
-  '.joined.json': z.array(z.object({ name: Text, invitation: Text })),
+  '.joined.json': z.array(
+    z.object({ name: Text, invitation: Text, on: Text.optional(), isStandby: z.boolean().optional() })
+  ),
   // A limit that is not a number would never be reached.
   '.keys.json': z.array(
     z.object({

@@ -1,17 +1,42 @@
-/** The services that other nodes have invited this one to use. They share the endpoint of this node's own services. */
+/**
+ * The services that other nodes have invited this one to use, among them its owner's services on a host. They share the
+ * endpoint of this node's own services.
+ */
+import { pastedToken } from '../../core/text/pasted.ts'
+import { InvitationError } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { Queue } from '../../core/queues.ts'
 import { WORKLOAD_NAME_PATTERN } from '../base/workload-folder.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { JoinedService, type JoinedView } from './joined.ts'
+import { InvitingNode } from './inviting-node.ts'
+import { type InvitingNodes, JoinedService, type JoinedView } from './joined.ts'
+
+/** Where the owner runs a service of her own. */
+export interface OwnPlace {
+  /** The value of `--on`. */
+  on?: string | undefined
+  isStandby?: boolean | undefined
+}
+
+interface StoredEntry extends OwnPlace {
+  name: string
+  /** One invitation, or several with commas between them. They contain API keys issued by other nodes. */
+  invitation: string
+}
+
+interface Entry extends OwnPlace {
+  name: string
+  nodes: InvitingNodes
+}
 
 export class JoinedServices {
   readonly #node: Pick<SwarmNode, 'invited'>
-  /** The accepted invitations. They contain API keys issued by other nodes. */
-  readonly #file: StateFile<Array<{ name: string; invitation: string }>>
+  readonly #file: StateFile<StoredEntry[]>
   readonly #changeQueue = new Queue()
   readonly #joined = new Map<string, JoinedService>()
+  /** Standbys last. A name has several entries only if it is the owner's service in several places. */
+  #entries: Entry[] = []
 
   constructor(node: Pick<SwarmNode, 'invited'>, file: string) {
     this.#node = node
@@ -22,75 +47,118 @@ export class JoinedServices {
     return [...this.#joined.values()]
   }
 
+  /** The places of the owner's service of this name, in order of preference. Empty if it is somebody else's. */
+  placesOf(name: string): Array<OwnPlace & { on: string }> {
+    return this.#entries.flatMap(({ name: each, on, isStandby }) =>
+      each === name && on !== undefined ? { on, isStandby } : []
+    )
+  }
+
   /** Restores the saved invitations. */
   async open(): Promise<void> {
-    for (const { name, invitation } of (await this.#file.read()) ?? []) {
+    const entries = ((await this.#file.read()) ?? []).flatMap(({ invitation, ...entry }) => {
       try {
-        this.#add(name, invitation)
+        return { ...entry, nodes: this.#nodesIn(invitation) }
       } catch {
         // The invitation is for another network: this node has switched since accepting it.
+        return []
       }
-    }
+    })
+    this.#use(entries)
   }
 
   /**
-   * Accepts an invitation. Resolves once the inviting node has admitted this one.
+   * Accepts an invitation. Resolves once an inviting node has admitted this one.
    * @param name the service's local name. Defaults to its name on the inviting node
    * @param isTaken whether this node has its own service with this name
    * @throws InvitationError; WorkloadError NAME_TAKEN
    */
-  async join(text: string, name: string | undefined, isTaken: (name: string) => boolean): Promise<JoinedView> {
-    const localName = name ?? this.#node.invited.read(text).service
+  async join(
+    text: string,
+    name: string | undefined,
+    isTaken: (name: string) => boolean,
+    place: OwnPlace = {}
+  ): Promise<JoinedView> {
+    const nodes = this.#nodesIn(text)
+    const localName = name ?? nodes[0].invitation.service
     // `v1` is the prefix of the OpenAI API, so a service with that name would capture the requests for all services.
     if (!WORKLOAD_NAME_PATTERN.test(localName) || localName === 'v1') {
       const message = 'the service cannot have this name here: choose another with --name'
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     return await this.#changeQueue.run(async () => {
-      if (isTaken(localName) || this.#joined.has(localName)) {
+      const existing = this.#joined.get(localName)
+      const isOthers = existing !== undefined && this.placesOf(localName).length === 0
+      if (place.on === undefined ? isTaken(localName) || existing !== undefined : isOthers) {
         const message = `this node already has a service ${localName}: choose another name for this one with --name`
         throw new WorkloadError('service', 'NAME_TAKEN', message)
       }
-      const joined = this.#add(localName, text)
+      const joined = existing ?? new JoinedService(localName, nodes)
+      const entry = { name: localName, nodes, ...place }
+      const index = this.#entries.findIndex((each) => each.name === localName && each.on === place.on)
+      const entries = index < 0 ? [...this.#entries, entry] : this.#entries.with(index, entry)
       try {
-        await joined.fetchModels()
-        await this.#save(this.all)
-        return joined.view
+        await joined.introduce(nodes)
+        await this.#save(entries)
       } catch (error) {
-        this.#remove(localName)
+        for (const node of nodes) node.close()
         throw error
       }
+      this.#joined.set(localName, joined)
+      this.#use(entries)
+      return joined.view
     })
   }
 
-  /** @returns false if no joined service has this name */
-  async leave(name: string): Promise<boolean> {
+  /**
+   * @param on only this place of the owner's service
+   * @returns false if no joined service has this name
+   */
+  async leave(name: string, on?: string): Promise<boolean> {
     return await this.#changeQueue.run(async () => {
-      if (!this.#joined.has(name)) return false
-      await this.#save(this.all.filter((one) => one.name !== name))
-      this.#remove(name)
+      const others = this.#entries.filter((entry) => entry.name !== name || (on !== undefined && entry.on !== on))
+      if (others.length === this.#entries.length) return false
+      await this.#save(others)
+      this.#use(others)
       return true
     })
   }
 
   close(): void {
     for (const joined of this.all) joined.close()
+    for (const node of this.#entries.flatMap(({ nodes }) => nodes)) node.close()
   }
 
-  #add(name: string, invitation: string): JoinedService {
-    const joined = new JoinedService(this.#node, name, invitation)
-    this.#joined.set(name, joined)
-    return joined
+  #nodesIn(text: string): InvitingNodes {
+    const [first = '', ...others] = pastedToken(text).split(',')
+    const nodes = [
+      new InvitingNode(this.#node, first),
+      ...others.map((each) => new InvitingNode(this.#node, each))
+    ] as const
+    if (nodes.every(({ invitation }) => invitation.service === nodes[0].invitation.service)) return nodes
+    throw new InvitationError('a standby must have the name of its service: join these services one by one')
   }
 
-  #remove(name: string): void {
-    this.#joined.get(name)?.close()
-    this.#joined.delete(name)
+  /** Makes these the current entries, and closes what they no longer have. */
+  #use(entries: readonly Entry[]): void {
+    for (const entry of this.#entries) if (!entries.includes(entry)) for (const node of entry.nodes) node.close()
+    this.#entries = entries.toSorted((a, b) => Number(a.isStandby === true) - Number(b.isStandby === true))
+    for (const name of new Set([...this.#joined.keys(), ...entries.map((entry) => entry.name)])) {
+      const [first, ...others] = this.#entries.flatMap((entry) => (entry.name === name ? entry.nodes : []))
+      const joined = this.#joined.get(name)
+      if (first === undefined) {
+        joined?.close()
+        this.#joined.delete(name)
+      } else if (joined === undefined) this.#joined.set(name, new JoinedService(name, [first, ...others]))
+      else joined.nodes = [first, ...others]
+    }
   }
 
-  async #save(joined: readonly JoinedService[]): Promise<void> {
+  async #save(entries: readonly Entry[]): Promise<void> {
     // Throws instead of overwriting a damaged file, whose invitations were not loaded.
     await this.#file.read()
-    await this.#file.save(joined.map(({ name, text }) => ({ name, invitation: text })))
+    await this.#file.save(
+      entries.map(({ nodes, ...entry }) => ({ ...entry, invitation: nodes.map(({ text }) => text).join(',') }))
+    )
   }
 }

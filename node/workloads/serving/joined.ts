@@ -1,14 +1,13 @@
 /**
- * A remote service that this node was invited to. Requests go through the inviting node, because only the requester of
- * the replicas' jobs may connect to them, and because that node meters each guest's usage.
+ * A remote service that this node was invited to. Requests go through an inviting node, because only the requester of
+ * the replicas' jobs may connect to them, and because that node meters each guest's usage. Of several inviting nodes,
+ * the first that answers is used.
  */
 import type * as z from 'zod'
 import type { IncomingMessage } from 'node:http'
 import { ownValue } from '../../../protocol/own-value.ts'
-import type { Invitation } from '../../jobs/invitations/invitation.ts'
-import type { SwarmNode } from '../../jobs/node.ts'
 import type { Refusal } from '../base/api-errors.ts'
-import { type ReplicaRequest, Connections } from '../base/replicas/connections.ts'
+import type { ReplicaRequest } from '../base/replicas/connections.ts'
 import type { Backend, Limits } from './gateway/backend.ts'
 import { Load } from '../base/replicas/load.ts'
 import { type ContextLengths, modelsIn } from '../base/replicas/model-list.ts'
@@ -16,6 +15,7 @@ import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import type { Served } from './gateway/target.ts'
 import { FairQueue } from './gateway/fair-queue.ts'
+import { type InvitingNode, MODELS_REQUEST } from './inviting-node.ts'
 import type { JoinedSchema } from './schema.ts'
 
 /** The inviting node has its own limits. This limit only keeps a slow service from exhausting local memory. */
@@ -23,42 +23,42 @@ const MAX_REQUESTS = 1000
 /** How long the model list is cached. */
 const MODELS_TTL_MS = 60_000
 const MODELS_TIMEOUT_MS = 20_000
+/** While a standby gets the requests, the gateways before it are probed this often. */
+const RETURN_EVERY_MS = 5_000
 
 /** A service of another node that this node may use. */
 export type JoinedView = z.infer<typeof JoinedSchema>
 
-/** Acts as both the service and its only replica, which stands for the inviting node. */
+export type InvitingNodes = readonly [InvitingNode, ...InvitingNode[]]
+
+/** Acts as both the service and its only replica, which stands for the inviting nodes. */
 export class JoinedService implements Served, Backend {
   readonly name: string
-  /** The invitation in its original text form. */
-  readonly text: string
-  readonly invitation: Invitation
+  /** In order of preference. Their owner closes them. */
+  nodes: InvitingNodes
   readonly id = 'inviting-node'
   readonly prefixes = new Prefixes()
   readonly queue = new FairQueue()
   readonly limits = (): Limits => ({ maxRequests: MAX_REQUESTS, parallelRequests: MAX_REQUESTS })
   readonly spare = new Spare(this.limits)
-  readonly load: Load
-  readonly #connections: Connections
-  readonly #ended = new AbortController()
+  readonly load = new Load(() => performance.now())
   #models: string[]
   #contextLengths: ContextLengths = {}
   #modelsFetchedAt = Number.NEGATIVE_INFINITY
 
   /** @param name the service's local name */
-  constructor(node: Pick<SwarmNode, 'invited'>, name: string, text: string) {
-    const invitation = node.invited.read(text)
+  constructor(name: string, nodes: InvitingNodes) {
     this.name = name
-    this.text = text
-    this.invitation = invitation
-    this.load = new Load(() => performance.now())
-    this.#models = [invitation.service]
-    this.#connections = new Connections(async () => await node.invited.connect(invitation, this.#ended.signal))
+    this.nodes = nodes
+    this.#models = [this.#remoteName]
   }
 
   /** The first entry is the service's name on the inviting node, which accepts it as a model name. */
   get models(): readonly string[] {
-    if (performance.now() > this.#modelsFetchedAt + MODELS_TTL_MS) void this.fetchModels().catch(() => {})
+    if (performance.now() > this.#modelsFetchedAt + MODELS_TTL_MS) {
+      this.#modelsFetchedAt = performance.now()
+      void this.#refreshModels().catch(() => {})
+    }
     return this.#models
   }
 
@@ -67,17 +67,26 @@ export class JoinedService implements Served, Backend {
    * accepted it.
    */
   isGiven(model: string): boolean {
-    return model === this.invitation.service
+    return model === this.#remoteName
   }
 
   contextLengths(): ContextLengths {
-    const length = ownValue(this.#contextLengths, this.invitation.service)
+    const length = ownValue(this.#contextLengths, this.#remoteName)
     return length === undefined ? this.#contextLengths : { [this.name]: length, ...this.#contextLengths }
   }
 
   get view(): JoinedView {
-    const { peer, expiresAt } = this.invitation
+    const { peer, expiresAt } = this.nodes[0].invitation
     return { name: this.name, peer, models: [...this.models], expiresAt }
+  }
+
+  /** The first gateway that is not known to be down. Those before it are probed, so that requests return to them. */
+  choose(): InvitingNode | undefined {
+    for (const node of this.nodes) {
+      if (!node.isDown) return node
+      if (performance.now() - node.probedAt >= RETURN_EVERY_MS) void node.probe()
+    }
+    return undefined
   }
 
   ready(): readonly Backend[] {
@@ -90,45 +99,77 @@ export class JoinedService implements Served, Backend {
   }
 
   onRequestFailed(): void {
-    // The inviting node is the only route to the service, so the next request tries it again.
+    // `ask` has already noted which gateways are down.
   }
 
   /** Whether the inviting node still accepts connections. */
   async isThere(): Promise<boolean> {
-    return await this.#connections.isThere()
+    return (await this.choose()?.isThere()) ?? false
   }
 
-  /** Sends a request through the inviting node. */
+  /** Moves on to a standby only if a gateway is down. Its refusals, such as a rate limit, are final. */
   async ask(request: ReplicaRequest): Promise<IncomingMessage> {
-    const { service, key } = this.invitation
-    // `/v1` paths are routed by model there too. Other paths need the service's remote name as a prefix.
-    const path = /^\/v1(\/|$)/.test(request.path) ? request.path : `/${service}${request.path}`
-    const headers = { ...request.headers, authorization: `Bearer ${key}` }
-    const response = await this.#connections.ask({ ...request, path, headers })
-    if (response.statusCode === 401) {
-      response.resume()
-      throw new Error(`the invitation to ${service} is no longer valid; ask for a new one`)
+    const chosen = this.choose()
+    if (chosen === undefined) this.#probeAll()
+    for (const node of this.nodes.slice(chosen === undefined ? 0 : this.nodes.indexOf(chosen))) {
+      if (node.isDown) await node.probe()
+      if (node.isDown) continue
+      try {
+        return checkedResponse(node, await node.ask(request, () => this.#probeAll()))
+      } catch (error) {
+        if (request.signal.aborted) throw error
+        this.#probeAll()
+        await node.probe()
+        if (!node.isDown) throw error
+      }
     }
-    const { location } = response.headers
-    if (location?.startsWith(`/${service}/`) === true) response.headers.location = location.slice(service.length + 1)
-    return response
+    throw new Error(`the node that serves ${this.name} does not answer; try again later, or ask its owner`)
   }
 
-  /** Refreshes the model list. Rejects if the inviting node is unreachable or refuses this node. */
-  async fetchModels(): Promise<void> {
+  /**
+   * Presents the invitations of these nodes, which binds each to this node. Rejects if none accepts its invitation.
+   */
+  async introduce(nodes: InvitingNodes): Promise<void> {
     this.#modelsFetchedAt = performance.now()
-    const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(MODELS_TIMEOUT_MS)])
-    const headers = { host: 'localhost', accept: 'application/json' }
-    const response = await this.ask({ method: 'GET', path: '/v1/models', headers, body: Buffer.alloc(0), signal })
-    const { service } = this.invitation
-    const { models, contextLengths } = await modelsIn(response)
-    this.#models = [service, ...models.filter((id) => id !== service)]
-    this.#contextLengths = contextLengths
+    const fetchFrom = async (node: InvitingNode): Promise<void> => {
+      const response = await node.ask({ ...MODELS_REQUEST, signal: AbortSignal.timeout(MODELS_TIMEOUT_MS) }, () => {})
+      await this.#readModels(checkedResponse(node, response))
+    }
+    await Promise.any(nodes.map(fetchFrom)).catch(({ errors }: AggregateError) => {
+      throw errors[0]
+    })
   }
 
   close(): void {
-    this.#ended.abort(new Error('this node has left the service'))
     this.spare.close()
-    this.#connections.close()
   }
+
+  get #remoteName(): string {
+    return this.nodes[0].invitation.service
+  }
+
+  /** All at once, so that a request does not wait for one timeout after the other. */
+  #probeAll(): void {
+    for (const node of this.nodes) void node.probe()
+  }
+
+  async #refreshModels(): Promise<void> {
+    await this.#readModels(await this.ask({ ...MODELS_REQUEST, signal: AbortSignal.timeout(MODELS_TIMEOUT_MS) }))
+  }
+
+  async #readModels(response: IncomingMessage): Promise<void> {
+    const { models, contextLengths } = await modelsIn(response)
+    this.#models = [...new Set([this.#remoteName, ...models])]
+    this.#contextLengths = contextLengths
+  }
+}
+
+function checkedResponse({ invitation: { service } }: InvitingNode, response: IncomingMessage): IncomingMessage {
+  if (response.statusCode === 401) {
+    response.resume()
+    throw new Error(`the invitation to ${service} is no longer valid; ask for a new one`)
+  }
+  const { location } = response.headers
+  if (location?.startsWith(`/${service}/`) === true) response.headers.location = location.slice(service.length + 1)
+  return response
 }

@@ -75,7 +75,11 @@ export const JoinedSchema = z.object({
   name: z.string(),
   peer: z.string().describe('the node that serves it'),
   models: z.array(z.string()),
-  expiresAt: Count.optional()
+  expiresAt: Count.optional(),
+  places: z
+    .array(z.string())
+    .optional()
+    .describe('for your own service: where it runs, as in `--on` and in order of preference; `@here` is this node')
 })
 
 export const KeyPlanSchema = z.object({

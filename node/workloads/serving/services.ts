@@ -16,7 +16,7 @@ import { WorkloadError } from '../base/errors.ts'
 import { knownJob, separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
-import type { JoinedView } from './joined.ts'
+import type { JoinedService, JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Yielding } from './scaling/yielding.ts'
 import { Service } from './service.ts'
@@ -24,6 +24,7 @@ import { Sharing } from './sharing.ts'
 import { BatchRegistry } from './shown-batches.ts'
 import {
   baseOf,
+  rangeOf,
   type BatchView,
   type ServiceChange,
   type ServicePlan,
@@ -41,6 +42,9 @@ import {
 } from '../base/privacy.ts'
 import { type Damage, damagedField } from '../base/damage.ts'
 import { StateFile } from '../base/state-file.ts'
+
+/** This node, as a value of `--on`. */
+const HERE = '@here'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -151,7 +155,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const { name } = plan
     plan.warm &&= spellOutDays(plan.warm)
     if ((await this.folders()).includes(name)) this.damage.check(name)
-    if (this.joined.all.some((joined) => joined.name === name)) {
+    if (this.joined.all.some((joined) => joined.name === name) && this.joined.placesOf(name).length === 0) {
       const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
@@ -245,7 +249,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
       address: `${originOf(access)}/v1`,
       key: access.key,
       services: services.sort((a, b) => b.openedAt - a.openedAt),
-      joined: this.joined.all.map(({ view }) => view),
+      joined: this.joined.all.map(({ view }) => this.withPlaces(view)),
       ...damaged,
       ...(batches.length === 0 ? {} : { batches }),
       ...(access.network === undefined ? {} : { network: access.network })
@@ -324,11 +328,28 @@ export class Services extends Workloads<Service, ServiceSetup> {
     service.start()
   }
 
-  /** The services as the gateway sees them. */
+  /** The services as the gateway sees them. Of two with one name, the owner's requests go to the first. */
   served(): Served[] {
     const local = this.all.map((service) => servedAs(service.setup.name, service))
-    const joined = this.joined.all.map((one) => ({ ...servedAs(one.name, one), isJoined: true }))
-    return [...local, ...joined]
+    const isPreferred = (one: JoinedService): boolean => this.#isStandby(one.name) && one.choose() !== undefined
+    const asServed = (one: JoinedService): Served => ({ ...servedAs(one.name, one), isJoined: true })
+    const preferred = this.joined.all.filter(isPreferred)
+    const others = this.joined.all.filter((one) => !preferred.includes(one))
+    return [...preferred.map(asServed), ...local, ...others.map(asServed)]
+  }
+
+  /** Adds where the owner's own service runs. */
+  withPlaces(view: JoinedView): JoinedView {
+    const elsewhere = this.joined.placesOf(view.name).map(({ on }) => on)
+    if (elsewhere.length === 0) return view
+    if (this.get(view.name) === undefined) return { ...view, places: elsewhere }
+    return { ...view, places: this.#isStandby(view.name) ? [...elsewhere, HERE] : [HERE, ...elsewhere] }
+  }
+
+  /** Whether this node's service may scale to zero, and stands in for the owner's service on a host. */
+  #isStandby(name: string): boolean {
+    const setup = this.get(name)?.setup
+    return setup !== undefined && rangeOf(setup).min === 0 && this.joined.placesOf(name).some((each) => !each.isStandby)
   }
 
   #find(name: string): Service {

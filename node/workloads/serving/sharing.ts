@@ -3,7 +3,7 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import type { Access, Listener, ServiceAddress } from './address.ts'
 import { WorkloadError } from '../base/errors.ts'
 import type { KeyPlan } from './guest.ts'
-import type { JoinedServices } from './joined-services.ts'
+import type { JoinedServices, OwnPlace } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
 import type { KeyView } from './keys.ts'
 
@@ -11,6 +11,7 @@ interface SharedServices {
   address: ServiceAddress
   joined: JoinedServices
   names: () => Promise<string[]>
+  withPlaces: (view: JoinedView) => JoinedView
   /** Opens the services' endpoint if it is in use, and closes it otherwise. */
   settleAddress: () => Promise<void>
 }
@@ -63,16 +64,16 @@ export class Sharing {
    * @param name the service's local name
    * @throws InvitationError; WorkloadError NAME_TAKEN
    */
-  async join(invitation: string, name?: string): Promise<JoinedView> {
+  async join(invitation: string, name?: string, place?: OwnPlace): Promise<JoinedView> {
     const names = await this.#services.names()
-    const view = await this.#services.joined.join(invitation, name, (one) => names.includes(one))
+    const view = await this.#services.joined.join(invitation, name, (one) => names.includes(one), place)
     await this.#services.settleAddress()
-    return view
+    return this.#services.withPlaces(view)
   }
 
   /** @throws WorkloadError UNKNOWN */
-  async leave(name: string): Promise<void> {
-    if (!(await this.#services.joined.leave(name)))
+  async leave(name: string, on?: string): Promise<void> {
+    if (!(await this.#services.joined.leave(name, on)))
       throw unknownServiceError(
         `this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`
       )

@@ -96,7 +96,7 @@ export async function join(invocation: Invocation<{ name?: string }>): Promise<v
 }
 
 export const leave = requestCommand((client, name) =>
-  client.sharing.joined[':name'].$delete({ param: { name } })
+  client.sharing.joined[':name'].$delete({ param: { name }, query: {} })
 ).telling((_left, { err }, name) => err.line(`${plain(name)} is no longer used`))
 
 export async function openToNetwork(invocation: Invocation<object>): Promise<void> {

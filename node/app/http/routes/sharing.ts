@@ -1,7 +1,7 @@
 /** Routes under `/v1/sharing`: sharing this node's services with other users, and using theirs. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { InviteSchema, JoinSchema, KeyAddSchema, KeyParam, ListenSchema } from '../../schema/sharing.ts'
+import { InviteSchema, JoinSchema, KeyAddSchema, KeyParam, LeaveQuery, ListenSchema } from '../../schema/sharing.ts'
 import { accept } from '../validate.ts'
 
 export function sharingRoutes({ services }: ApiContext) {
@@ -20,11 +20,11 @@ export function sharingRoutes({ services }: ApiContext) {
       return c.json({ removed: true })
     })
     .post('/joined', accept('json', JoinSchema), async (c) => {
-      const { invitation, name: localName } = c.req.valid('json')
-      return c.json(await services.sharing.join(invitation, localName), 201)
+      const { invitation, name: localName, ...place } = c.req.valid('json')
+      return c.json(await services.sharing.join(invitation, localName, place), 201)
     })
-    .delete('/joined/:name', name, async (c) => {
-      await services.sharing.leave(c.req.valid('param').name)
+    .delete('/joined/:name', name, accept('query', LeaveQuery), async (c) => {
+      await services.sharing.leave(c.req.valid('param').name, c.req.valid('query').on)
       return c.json({ left: true })
     })
     .put('/network', accept('json', ListenSchema), async (c) =>

@@ -29,12 +29,12 @@ export interface Target {
 }
 
 /**
- * The services that a caller may use. The owner may use all. A guest (a caller with their own API key) may use only
+ * The services that a caller may use. The owner may use all, and gets the first of a name. A guest (a caller with their own API key) may use only
  * this node's own services that their key allows.
  */
 export function servicesFor(guest: Pick<Guest, 'mayUse'> | undefined, services: readonly Served[]): readonly Served[] {
   return guest === undefined
-    ? services
+    ? services.filter((served) => served === services.find(({ name }) => name === served.name))
     : services.filter(({ name, isJoined }) => isJoined !== true && guest.mayUse(name))
 }
 

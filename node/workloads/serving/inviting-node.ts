@@ -1,0 +1,123 @@
+/** The way to one gateway that has invited this node. It notices when that gateway no longer answers. */
+import type { IncomingMessage } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
+import type { Invitation } from '../../jobs/invitations/invitation.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { Connections, type ReplicaRequest } from '../base/replicas/connections.ts'
+
+/** A model may think for minutes, so silence only leads to a probe. Together they stay below ten seconds. */
+const SILENCE_MS = 2_000
+const PROBE_TIMEOUT_MS = 6_000
+/** The requests that fail together share one probe. */
+const PROBE_FRESH_MS = 1_000
+/** A probe would queue behind a large upload, which is given the time that it needs at this rate. */
+const SLOW_UPLOAD_BYTES_PER_MS = 100
+
+export const MODELS_REQUEST = {
+  method: 'GET',
+  path: '/v1/models',
+  headers: { host: 'localhost', accept: 'application/json' },
+  body: Buffer.alloc(0)
+} as const
+
+export class InvitingNode {
+  /** The invitation in its original text form. */
+  readonly text: string
+  readonly invitation: Invitation
+  /** Whether its last probe failed. */
+  isDown = false
+  probedAt = Number.NEGATIVE_INFINITY
+  readonly #node: Pick<SwarmNode, 'invited'>
+  #open: { connections: Connections; ended: AbortController }
+  #heardAt = Number.NEGATIVE_INFINITY
+  #probe: Promise<void> | undefined
+  #isClosed = false
+
+  /** @throws InvitationError */
+  constructor(node: Pick<SwarmNode, 'invited'>, text: string) {
+    this.#node = node
+    this.text = text
+    this.invitation = node.invited.read(text)
+    this.#open = this.#newConnections()
+  }
+
+  /** @param onSilence is called while the request is open and nothing arrives from this gateway */
+  async ask(request: ReplicaRequest, onSilence: () => void): Promise<IncomingMessage> {
+    const check = (): void => {
+      const silentMs = performance.now() - this.#heardAt
+      if (silentMs >= SILENCE_MS) onSilence()
+      timer = setTimeout(check, silentMs >= SILENCE_MS ? SILENCE_MS : SILENCE_MS - silentMs)
+    }
+    let timer = setTimeout(check, SILENCE_MS + request.body.length / SLOW_UPLOAD_BYTES_PER_MS)
+    try {
+      return (await this.#send(request)).once('close', () => clearTimeout(timer))
+    } catch (error) {
+      clearTimeout(timer)
+      throw error
+    }
+  }
+
+  /** Updates `isDown`. If the gateway is down, its open requests fail. Never rejects. */
+  async probe(): Promise<void> {
+    if (this.#probe === undefined && performance.now() - this.probedAt < PROBE_FRESH_MS) return
+    this.#probe ??= this.#runProbe().finally(() => (this.#probe = undefined))
+    await this.#probe
+  }
+
+  async isThere(): Promise<boolean> {
+    return await this.#open.connections.isThere()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#endConnections('this node has left the service')
+  }
+
+  async #runProbe(): Promise<void> {
+    const startedAt = performance.now()
+    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
+    const hasAnswered = await this.#send({ ...MODELS_REQUEST, signal }).then((response) => {
+      response.resume()
+      return true
+    }, isAnswer)
+    this.probedAt = performance.now()
+    // On a busy link the probe may lose against the responses. A broken connection is no sign of life, though.
+    this.isDown = !hasAnswered && !(signal.aborted && this.#heardAt > startedAt + SILENCE_MS)
+    if (!this.isDown || this.#isClosed) return
+    this.#endConnections('it does not answer')
+    this.#open = this.#newConnections()
+  }
+
+  async #send(request: ReplicaRequest): Promise<IncomingMessage> {
+    const { service, key } = this.invitation
+    // `/v1` paths are routed by model there too. Other paths need the service's remote name as a prefix.
+    const path = /^\/v1(\/|$)/.test(request.path) ? request.path : `/${service}${request.path}`
+    const headers = { ...request.headers, authorization: `Bearer ${key}` }
+    return await this.#open.connections.ask({ ...request, path, headers })
+  }
+
+  #newConnections(): { connections: Connections; ended: AbortController } {
+    const ended = new AbortController()
+    const noteHeard = (): void => void (this.#heardAt = performance.now())
+    const connect = async (): Promise<Duplex> => {
+      const connection = await this.#node.invited.connect(this.invitation, ended.signal)
+      noteHeard()
+      return connection.on('data', noteHeard)
+    }
+    return { connections: new Connections(connect), ended }
+  }
+
+  #endConnections(why: string): void {
+    this.#open.ended.abort(new Error(why))
+    this.#open.connections.close()
+  }
+}
+
+/** A gateway that refuses the invitation, or more connections, is there. */
+function isAnswer({ cause }: Error): boolean {
+  return (
+    cause instanceof TransferError &&
+    (cause.code === TransferErrorCode.refused || cause.code === TransferErrorCode.busy)
+  )
+}
