@@ -1,4 +1,5 @@
 /** What a host and the process in a deputy's sandbox say to each other: HTTP/2 over that process's standard streams. */
+import * as z from 'zod'
 import type { Mandate } from '../jobs/projects/mandate.ts'
 
 /** The hidden command that runs in the sandbox. */
@@ -20,6 +21,8 @@ export const ControlPath = {
   logout: '/logout',
   /** Carries the protocol of `--on`. */
   session: '/session',
+  /** Has the `GuestHeader`s, and responds with a `GuestStatus`. The stream then carries the guest's HTTP requests. */
+  guest: '/guest',
   /**
    * Only a client can open streams, so the host keeps one of these open. The deputy responds when it wants a connection,
    * and names the target in `TARGET_HEADER`. The stream then carries the response to CONNECT, and the connection.
@@ -28,6 +31,18 @@ export const ControlPath = {
 } as const
 
 export const TARGET_HEADER = 'swarm-target'
+
+/** A tunnel to this target carries one `DeputyRequest` to the host itself, and its response. */
+export const HOST_TARGET = 'host'
+
+export const DeputyRequestSchema = z.discriminatedUnion('type', [
+  /** The host responds with a `Via`. */
+  z.object({ type: z.literal('via') })
+])
+export type DeputyRequest = z.infer<typeof DeputyRequestSchema>
+
+export const GuestHeader = { key: 'swarm-key', peer: 'swarm-peer' } as const
+export const GuestStatus = { admitted: 200, refused: 403, unavailable: 503 } as const
 
 export interface Start {
   mandate: Mandate
@@ -42,4 +57,10 @@ export interface Usage {
 
 /** One slow reader must not stall the other streams, so the connection's window is far larger than a stream's. */
 export const CONNECTION_WINDOW_BYTES = 64 << 20
-export const CONTROL_OPTIONS = { maxSessionMemory: 64, settings: { initialWindowSize: 256 << 10 } }
+export const CONTROL_OPTIONS = {
+  maxSessionMemory: 64,
+  settings: { initialWindowSize: 256 << 10 },
+  // Each connection that a guest drops resets a stream. By default, a thousand of those end the session, and the deputy.
+  streamResetBurst: 1_000_000,
+  streamResetRate: 1_000_000
+}

@@ -131,10 +131,12 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     poolRole?: PoolRole | undefined
     mandates?: NodeMandates
     machines?: Machines
+    invited?: ServiceInvitations
   } = {}
   const onPeopleChange = (): void => {
     lateBound.provider?.refreshPeople()
     lateBound.mandates?.refresh()
+    lateBound.invited?.dropBanned()
   }
   const peopleStore = new People({
     file: join(base.config.dataDir, 'people.json'),
@@ -275,6 +277,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const isBanned = (peer: string): boolean => people.banned.includes(peer) || isOwnerOnly(config.dataDir)
   // Handles the connections of nodes that use a service by invitation.
   const invited = new ServiceInvitations({ network: config.network, p2p, client, isBanned, sign, verify })
+  lateBound.invited = invited
   const { network } = config
   const proofs = new Proofs({ file: join(config.dataDir, 'broken-promises.json'), network, verify, now })
   const witness = new Witness({ network, verify, now, proofs })

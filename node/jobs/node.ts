@@ -319,7 +319,7 @@ export interface SwarmNode {
   }
 
   /** Invitations to services, and the connections that they allow. */
-  readonly invited: Pick<ServiceInvitations, 'invite' | 'read' | 'connect' | 'onConnection'>
+  readonly invited: Omit<ServiceInvitations, 'dropBanned'>
 
   /** The network file that this network's maintainers have signed. */
   readonly maintainers: Pick<Maintainers, 'pack' | 'publish'>

@@ -5,6 +5,7 @@ import { swarmVersion } from '../../core/installation.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import { JobPhase } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import type { ServicesHost } from '../../workloads/serving/address.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { notifyReady } from '../connection/background.ts'
 import { backgroundLog } from '../connection/connect.ts'
@@ -32,6 +33,8 @@ interface DaemonOptions {
   stderrIs?: StderrKind
   /** If the node is a deputy, the peer ID of its host. */
   deputyHost?: string | undefined
+  /** If the node is a deputy, what its host does for its services. */
+  servicesHost?: ServicesHost
   /** Why the node could not be confined, if it should have been. */
   confinementProblem?: string | undefined
   /** Called before the API listens and workloads resume. */
@@ -43,7 +46,7 @@ interface DaemonOptions {
 /** Resolves with the exit code when the node has ended. */
 export async function runDaemon(
   loaded: LoadedConfig,
-  { socket, stderr, deputyHost, confinementProblem, onCreated, onReady, ...outputOptions }: DaemonOptions
+  { socket, stderr, deputyHost, servicesHost, confinementProblem, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
@@ -113,6 +116,7 @@ export async function runDaemon(
       python: config.python,
       needsToken: config.sandbox !== 'full' && !isConfined(),
       webOrigins: config.webOrigins,
+      servicesHost,
       settings: listConfig(loaded)
     })
   ).catch((error: unknown) => {

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
-import { pipeline } from 'node:stream'
+import { type Duplex, duplexPair, pipeline } from 'node:stream'
 import { createSecureContext } from 'node:tls'
 import { GATEWAY_URL } from '../../core/login-relay-url.ts'
 import { TARGET_HEADER } from '../../deputies/control.ts'
@@ -13,7 +13,7 @@ const TUNNEL_TIMEOUT_MS = 30_000
 
 export class GatewayProxy {
   readonly #tunnels: ServerHttp2Stream[] = []
-  readonly #requests: Array<{ target: string; socket: Socket }> = []
+  readonly #requests: Array<{ target: string; socket: Duplex }> = []
 
   async listen(): Promise<void> {
     const { hostname, port } = new URL(GATEWAY_URL)
@@ -32,6 +32,16 @@ export class GatewayProxy {
   offer(tunnel: ServerHttp2Stream): void {
     this.#tunnels.push(tunnel)
     this.#pair()
+  }
+
+  /** Opens a tunnel for this process itself. */
+  open(target: string): Duplex {
+    const [near, far] = duplexPair()
+    near.once('close', () => far.destroy())
+    far.on('error', (error) => near.destroy(error))
+    this.#requests.push({ target, socket: far })
+    this.#pair()
+    return near
   }
 
   #pair(): void {

@@ -29,6 +29,7 @@ import { runDaemon } from '../daemon/daemon.ts'
 import { type ApiClient, apiClient } from '../http/client.ts'
 import { type RetentionHooks, serveSession } from '../remote/host.ts'
 import { GatewayProxy } from './gateway-proxy.ts'
+import { HostLink } from './host-link.ts'
 import { listingOf } from './listing.ts'
 import { DeputyLogins } from './logins.ts'
 import { Retention } from './retention.ts'
@@ -56,12 +57,13 @@ export async function serveDeputy(invocation: Invocation<object>): Promise<numbe
   await mkdir(tmpdir())
   const proxy = new GatewayProxy()
   await proxy.listen()
+  const host = new HostLink(proxy)
   const exit = Promise.withResolvers<number>()
   const started = Promise.withResolvers<Deputy>()
   const handle = async (path: string, stream: ServerHttp2Stream): Promise<unknown> => {
     const argument = await json(stream.iterator({ destroyOnReturn: false }))
     if (path === ControlPath.start) {
-      const running = runNode(argument as Start, invocation, started.resolve)
+      const running = runNode(argument as Start, invocation, host, started.resolve)
       // Wait a moment, so that the host gets the reason of a failed start.
       running.then(exit.resolve, (error: unknown) => setTimeout(exit.reject, 500, error))
       return void (await Promise.race([started.promise, running]))
@@ -78,9 +80,10 @@ export async function serveDeputy(invocation: Invocation<object>): Promise<numbe
   session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)
   // Without its host, the node has no network.
   connection.once('end', () => process.kill(process.pid, 'SIGTERM'))
-  session.on('stream', (stream: ServerHttp2Stream, { ':path': path = '' }) => {
+  session.on('stream', (stream: ServerHttp2Stream, headers) => {
+    const { ':path': path = '' } = headers
     stream.on('error', () => {})
-    if (path === ControlPath.tunnel) return proxy.offer(stream)
+    if (host.take(stream, headers)) return
     stream.respond()
     if (path === ControlPath.session)
       return void started.promise
@@ -100,6 +103,7 @@ export async function serveDeputy(invocation: Invocation<object>): Promise<numbe
 async function runNode(
   { mandate, quotaBytes }: Start,
   { env, output }: Invocation<object>,
+  host: HostLink,
   onReady: (deputy: Deputy) => void
 ): Promise<number> {
   const loaded = loadConfig({}, { ...env, SWARM_PROJECT_KEY: mandate.key })
@@ -109,8 +113,10 @@ async function runNode(
     socket,
     stderr: output.err,
     deputyHost: env[HOST_VARIABLE],
+    servicesHost: host,
     onCreated: async (node) => await node.mandates.adopt(mandate),
     async onReady(node, err) {
+      host.admitGuestsTo(node.invited)
       const client = apiClient(socket)
       const root = `${config.dataDir}-remote`
       const retention = new Retention({ client, root, quotaBytes, usedBytes: async () => await diskUsage(homedir()) })

@@ -13,6 +13,7 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { Maps } from '../../workloads/maps/maps.ts'
 import { Steps } from '../../workloads/pipelines/steps.ts'
 import { revokeRemovedKeys } from '../../workloads/serving/removed-keys.ts'
+import type { ServicesHost } from '../../workloads/serving/address.ts'
 import { Services } from '../../workloads/serving/services.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { NodeDashboard } from '../dashboard/dashboard.ts'
@@ -44,6 +45,8 @@ export interface ServeOptions {
   settings?: readonly ConfigRow[]
   /** Web origins that may call services, besides those of this machine. Default: none */
   webOrigins?: readonly string[]
+  /** Only a deputy has one. */
+  servicesHost?: ServicesHost | undefined
 }
 
 export interface ApiServer {
@@ -65,7 +68,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const studies = new Studies({ ...workloadOptions, python })
   const maps = new Maps({ ...workloadOptions, strict: options.strict })
   const steps = new Steps({ ...workloadOptions, maps })
-  const services = new Services({ ...workloadOptions, webOrigins })
+  const services = new Services({ ...workloadOptions, webOrigins, host: options.servicesHost })
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))

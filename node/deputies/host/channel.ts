@@ -1,9 +1,10 @@
 /** The host's end of the connection to a deputy's process. Nothing that comes from there is trusted. */
 import { addAbortListener } from 'node:events'
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
-import { CONNECTION_WINDOW_BYTES, CONTROL_OPTIONS, ControlPath, TARGET_HEADER } from '../control.ts'
+import type { ConnectionHandler } from '../../jobs/peer-requests/request.ts'
+import { CONNECTION_WINDOW_BYTES, CONTROL_OPTIONS, ControlPath, HOST_TARGET, TARGET_HEADER } from '../control.ts'
 import { MAX_LINE_CHARS } from '../wire.ts'
 import type { Gateway } from './gateway.ts'
 
@@ -17,10 +18,13 @@ export class Channel {
   readonly closed: Promise<void>
   readonly #session: ClientHttp2Session
   readonly #gateway: Pick<Gateway, 'serve'>
+  readonly #onRequest: ConnectionHandler
   #tunnelStreams = 0
 
-  constructor(connection: Duplex, gateway: Pick<Gateway, 'serve'>) {
+  /** @param onRequest answers a `DeputyRequest` */
+  constructor(connection: Duplex, gateway: Pick<Gateway, 'serve'>, onRequest: ConnectionHandler) {
     this.#gateway = gateway
+    this.#onRequest = onRequest
     const settings = { ...CONTROL_OPTIONS.settings, enablePush: false }
     const session = connect('http://deputy', { ...CONTROL_OPTIONS, settings, createConnection: () => connection })
     this.#session = session
@@ -48,8 +52,8 @@ export class Channel {
   }
 
   /** @throws Error if the channel is closed */
-  open(path: string): ClientHttp2Stream {
-    return this.#session.request({ ':method': 'POST', ':path': path }).on('error', () => {})
+  open(path: string, headers: OutgoingHttpHeaders = {}): ClientHttp2Stream {
+    return this.#session.request({ ...headers, ':method': 'POST', ':path': path }).on('error', () => {})
   }
 
   close(): void {
@@ -62,7 +66,9 @@ export class Channel {
     const stream = this.open(ControlPath.tunnel).once('close', () => this.#tunnelStreams--)
     stream.once('response', (headers) => {
       this.#offerTunnel()
-      void this.#gateway.serve(String(headers[TARGET_HEADER]), stream)
+      const target = String(headers[TARGET_HEADER])
+      if (target === HOST_TARGET) this.#onRequest(stream)
+      else void this.#gateway.serve(target, stream)
     })
   }
 }

@@ -113,6 +113,7 @@ class Bench {
       },
       people: Object.defineProperty({}, 'contacts', { get: contacts }),
       managed: { isRemoved: (peer: string) => this.removed.includes(peer) },
+      invited: { onDeputyGuest: () => {} },
       peerServices: {
         serve: (_: string, service: PeerService) => {
           this.#service = service

@@ -9,9 +9,12 @@ import { MEMBER_PREFIX } from '../../core/text/only.ts'
 import { machinesNamed, personsIn } from '../../jobs/people/names.ts'
 import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { settleWithin } from '../../core/waiting.ts'
+import type { Via } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
+import { respondTo } from '../../jobs/peer-requests/request.ts'
 import { namesIn } from '../../machine/privileged/host/read.ts'
+import { type DeputyRequest, DeputyRequestSchema } from '../control.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import {
   type HostRequest,
@@ -23,7 +26,9 @@ import {
   type Terms
 } from '../wire.ts'
 import { refusalOf } from './access.ts'
-import { HostedDeputy, type HostedDeputyOptions } from './hosted-deputy.ts'
+import { Guests } from './guests.ts'
+import { HostedDeputy, type Sandbox } from './hosted-deputy.ts'
+import type { SandboxOptions } from './sandbox.ts'
 import type { HostedDeputies, HostedDeputyView } from './schema.ts'
 import { OLDEST_RELEASE } from '../../core/release.ts'
 
@@ -35,11 +40,13 @@ const REMOVAL_RESPONSE_MS = 18_000
 /** A stranger is refused whatever she asks, so her line need not be read to its end. */
 const MAX_STRANGER_CHARS = 1024
 
+type LaunchOptions = Omit<SandboxOptions, 'facilities' | 'privileged'>
+
 export interface DeputyHostOptions {
-  node: Pick<SwarmNode, 'facilities' | 'people' | 'managed' | 'peerServices'>
+  node: Pick<SwarmNode, 'facilities' | 'people' | 'managed' | 'peerServices' | 'invited'>
   onFault: (error: unknown) => void
   /** For tests. */
-  launch?: HostedDeputyOptions['launch']
+  launch?: (options: LaunchOptions) => Promise<Sandbox>
   now?: () => number
   monoMs?: () => number
   tickMs?: number
@@ -50,6 +57,7 @@ export class DeputyHost {
   readonly #now: () => number
   readonly #deputies = new Map<PeerId, HostedDeputy>()
   readonly #removals = new Map<PeerId, Promise<void>>()
+  readonly #guests = new Guests((user) => this.#deputies.get(user)?.guestChannel)
   readonly #cleanup = new DisposableStack()
   #hasSandboxTools = false
 
@@ -62,6 +70,7 @@ export class DeputyHost {
     const { node, tickMs = TICK_MS } = this.#options
     for (const user of namesIn(this.#folder).filter((name) => /^\w+$/.test(name))) this.#add(user)
     this.#cleanup.defer(node.peerServices.serve(SERVICE_KEY, (connection, from) => void this.#serve(connection, from)))
+    node.invited.onDeputyGuest(async (guest) => await this.#guests.connect(guest))
     this.#cleanup.use(setInterval(() => void this.review(), tickMs).unref())
     void this.review()
   }
@@ -211,11 +220,15 @@ export class DeputyHost {
 
   #add(user: PeerId): HostedDeputy {
     const { launch = async (options) => await this.#launch(options) } = this.#options
+    const onRequest = respondTo(user, {
+      schema: DeputyRequestSchema,
+      respond: (request) => this.#answer(user, request)
+    })
     const deputy = new HostedDeputy({
       user,
       folder: join(this.#folder, user),
       config: this.#config,
-      launch,
+      launch: async (options) => await launch({ ...options, onRequest }),
       now: this.#now,
       monoMs: this.#options.monoMs ?? (() => performance.now())
     })
@@ -223,7 +236,12 @@ export class DeputyHost {
     return deputy
   }
 
-  async #launch(options: Parameters<HostedDeputyOptions['launch']>[0]): ReturnType<HostedDeputyOptions['launch']> {
+  #answer(user: PeerId, _request: DeputyRequest): Via {
+    const { facilities, invited } = this.#options.node
+    return { peer: facilities.p2p.self, addrs: invited.addrs(), user }
+  }
+
+  async #launch(options: LaunchOptions): Promise<Sandbox> {
     const { facilities } = this.#options.node
     const problem = await this.#sandboxProblem()
     const { privileged } = facilities.host()

@@ -1,4 +1,5 @@
 /** One user's deputy on this machine: when it starts, stops and is deleted. */
+import type { OutgoingHttpHeaders } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -42,7 +43,7 @@ const CLEANUP_MS = 2 * MINUTE_MS
 const NO_MANDATE = "it waits for its user's machine"
 
 export type Sandbox = Pick<DeputySandbox, 'ended' | 'stop'> & {
-  channel: Pick<DeputySandbox['channel'], 'call'> & { open: (path: string) => Duplex }
+  channel: Pick<DeputySandbox['channel'], 'call'> & { open: (path: string, headers?: OutgoingHttpHeaders) => Duplex }
   gateway: Pick<DeputySandbox['gateway'], 'setOpen'>
 }
 
@@ -86,6 +87,12 @@ export class HostedDeputy {
 
   get isRunning(): boolean {
     return this.#delivered !== undefined
+  }
+
+  /** The channel of a deputy that can serve guests now. They neither start it, nor keep it running. */
+  get guestChannel(): Pick<Sandbox['channel'], 'open'> | undefined {
+    const isServing = this.isRunning && this.#record.isRemoved !== true && !this.#exceeds(OFFLINE_FACTOR)
+    return isServing ? this.#sandbox?.channel : undefined
   }
 
   /** Why it does not run although it should, or has no network. */

@@ -6,6 +6,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { dataHostsFor } from '../../core/offering/data-hosts.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { Facilities } from '../../jobs/hosted/facilities.ts'
+import type { ConnectionHandler } from '../../jobs/peer-requests/request.ts'
 import { run } from '../../machine/privileged/host/command.ts'
 import type { BuildSpec, Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Channel } from './channel.ts'
@@ -25,6 +26,8 @@ export interface SandboxOptions {
   /** The owner of the deputy's files, if known. */
   uid: number | undefined
   onOwnerChange: (uid: number) => void
+  /** Answers a `DeputyRequest`. */
+  onRequest: ConnectionHandler
 }
 
 export class DeputySandbox {
@@ -35,11 +38,17 @@ export class DeputySandbox {
   readonly #child: SandboxProcess
   readonly #destroy: () => Promise<void>
 
-  private constructor(child: SandboxProcess, gateway: Gateway, destroy: () => Promise<void>) {
+  private constructor(
+    child: SandboxProcess,
+    gateway: Gateway,
+    onRequest: ConnectionHandler,
+    destroy: () => Promise<void>
+  ) {
     this.#child = child
     this.#destroy = destroy
     this.gateway = gateway
-    this.channel = new Channel(Duplex.from({ readable: child.stdout as Readable, writable: child.stdin }), gateway)
+    const connection = Duplex.from({ readable: child.stdout as Readable, writable: child.stdin })
+    this.channel = new Channel(connection, gateway, onRequest)
     const exited = child.exited.then(
       ({ code, signal, oomKilled }) => (oomKilled ? 'it ran out of memory' : `it exited with ${signal ?? code}`),
       (error: Error) => error.message
@@ -65,7 +74,7 @@ export class DeputySandbox {
       throw error
     })
     const hosts = (): string[] => [...dataHostsFor(config.dataHosts, isOwnOrFriend(user)), ...mirrors]
-    return new DeputySandbox(child, new Gateway({ p2p, hosts, domains: hubDomains }), destroy)
+    return new DeputySandbox(child, new Gateway({ p2p, hosts, domains: hubDomains }), options.onRequest, destroy)
   }
 
   /** Resolves once no process of the deputy is left. */

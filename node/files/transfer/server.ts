@@ -219,9 +219,10 @@ export class TransferServer {
       case 'service': {
         using connection = this.#connections.take(from)
         if (connection === undefined) throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
-        const accept = await this.#options.service(request.key, from)
         slot.free()
-        await sendLine(stream, { ok: true, sizeBytes: 0 })
+        const accept = await this.#options.service(request.key, from)
+        // The handler also gets a stream that has broken meanwhile, so that it releases what it has reserved.
+        await sendLine(stream, { ok: true, sizeBytes: 0 }).catch((error: Error) => stream.abort(error))
         const incoming = duplexOf(reader)
         const closed = new Promise<void>((resolve) => incoming.once('close', resolve))
         accept(incoming)

@@ -8,11 +8,25 @@ import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { tryParseJson } from '../../core/text/json.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
 
+/** Every key of a service starts with this. */
+export const KEY_PREFIX = 'swarm-'
+
+export const ViaSchema = z.object({
+  /** The host, and where it can be dialled. */
+  peer: z.string(),
+  addrs: z.array(z.string()),
+  /** The deputy's user. The host knows her peer ID for sure, whereas a deputy could claim that of another deputy. */
+  user: z.string()
+})
+/** The way to a deputy, which only its host can reach. */
+export type Via = z.infer<typeof ViaSchema>
+
 const InvitationSchema = z.object({
   network: z.string(),
   /** The inviting node, and where it can be dialled. */
   peer: z.string(),
   addrs: z.array(z.string()),
+  via: ViaSchema.optional(),
   /** The access key. */
   key: z.string(),
   service: z.string(),

@@ -6,13 +6,27 @@ import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
+import { join } from '../../files/transfer/bridge.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { type Invitation, InvitationError, openInvitation, sealInvitation } from './invitation.ts'
+import { type Invitation, InvitationError, KEY_PREFIX, openInvitation, sealInvitation } from './invitation.ts'
 
 /** Authorizes a node by its key. Returns the handler for its connection, or undefined if access is denied. */
 export type AuthorizeConnection = (key: string, from: PeerId) => Promise<((connection: Duplex) => void) | undefined>
 
+/** A node that wants to use a service of a deputy. */
+export interface DeputyGuest {
+  /** Whose deputy it is. */
+  user: PeerId
+  key: string
+  from: PeerId
+}
+
+/** Connects a guest to a deputy on this machine. @throws TransferError, with `refused` only if the deputy says so */
+export type ForwardGuest = (guest: DeputyGuest) => Promise<Duplex>
+
+/** A guest presents `via/USER/KEY` to a deputy's host. */
+const VIA_KEY = /^via\/(?<user>\w+)\/(?<key>[\w-]+)$/
 /** The maximum number of addresses in an invitation. More would make it longer for little benefit. */
 const MAX_ADDRS = 6
 const CONNECT_TIMEOUT_MS = 20_000
@@ -32,19 +46,24 @@ export interface ServiceInvitationsOptions {
  */
 export class ServiceInvitations {
   readonly #options: ServiceInvitationsOptions
-  #authorize: AuthorizeConnection = async () => undefined
+  readonly #admitted = new Map<Duplex, PeerId>()
+  #authorize: AuthorizeConnection | undefined
+  #forward: ForwardGuest | undefined
 
   constructor(options: ServiceInvitationsOptions) {
     this.#options = options
   }
 
   /** Creates an invitation to this node. */
-  invite(details: Pick<Invitation, 'key' | 'service' | 'expiresAt'>): string {
+  invite(details: Pick<Invitation, 'key' | 'service' | 'expiresAt' | 'via'>): string {
     const { network, p2p, sign } = this.#options
-    return sealInvitation(
-      { ...details, network, peer: p2p.self, addrs: p2p.addrs('invitation').slice(0, MAX_ADDRS) },
-      sign
-    )
+    const addrs = details.via === undefined ? this.addrs() : []
+    return sealInvitation({ ...details, network, peer: p2p.self, addrs }, sign)
+  }
+
+  /** Where guests can dial this node. */
+  addrs(): string[] {
+    return this.#options.p2p.addrs('invitation').slice(0, MAX_ADDRS)
   }
 
   /** Parses and verifies an invitation. @throws InvitationError */
@@ -56,10 +75,15 @@ export class ServiceInvitations {
   }
 
   /** Connects to the services of the inviting node. @throws InvitationError */
-  async connect({ peer, addrs, key, service }: Invitation, signal: AbortSignal): Promise<Duplex> {
+  async connect(invitation: Invitation, signal: AbortSignal): Promise<Duplex> {
     const { p2p, client } = this.#options
-    p2p.learn(peer, addrs)
+    const { via, service } = invitation
+    const { peer, addrs } = via ?? invitation
+    const key = via === undefined ? invitation.key : `via/${via.user}/${invitation.key}`
     try {
+      // The host's owner can be a guest too.
+      if (via?.peer === p2p.self) return await this.#openDeputy({ user: via.user, key: invitation.key, from: peer })
+      p2p.learn(peer, addrs)
       return await client.service(peer, key, AbortSignal.any([signal, AbortSignal.timeout(CONNECT_TIMEOUT_MS)]))
     } catch (cause) {
       signal.throwIfAborted()
@@ -67,20 +91,56 @@ export class ServiceInvitations {
     }
   }
 
-  /** Sets the authorization callback. Until then, all connections are refused. */
+  /** Sets the authorization callback. Until then, guests are told that this node is starting. */
   onConnection(admit: AuthorizeConnection): void {
     this.#authorize = admit
   }
 
+  /** Sets the way to the deputies that this node hosts. */
+  onDeputyGuest(forward: ForwardGuest): void {
+    this.#forward = forward
+  }
+
   /**
    * Authorizes an incoming connection, and returns its handler.
-   * @throws TransferError with the code `refused`
+   * @throws TransferError. A guest takes `refused` as final, and turns to a standby after any other code.
    */
   async admit(key: string, from: PeerId): Promise<(connection: Duplex) => void> {
-    const handler = this.#options.isBanned(from) ? undefined : await this.#authorize(key, from)
+    const handler = await this.#handlerFor(key, from)
     if (handler === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
-    return handler
+    return (connection) => {
+      this.#admitted.set(connection, from)
+      handler(connection.once('close', () => this.#admitted.delete(connection)))
+    }
   }
+
+  /** Call it when bans change, since a guest can keep a connection open for days. */
+  dropBanned(): void {
+    for (const [connection, peer] of this.#admitted) if (this.#options.isBanned(peer)) connection.destroy()
+  }
+
+  async #handlerFor(key: string, from: PeerId): ReturnType<AuthorizeConnection> {
+    const guest = VIA_KEY.exec(key)?.groups as Omit<DeputyGuest, 'from'> | undefined
+    if (guest !== undefined) {
+      const deputy = await this.#openDeputy({ ...guest, from })
+      return (connection) => void join(connection, deputy)
+    }
+    if (this.#options.isBanned(from)) return undefined
+    if (this.#authorize === undefined && key.startsWith(KEY_PREFIX)) throw starting()
+    return await this.#authorize?.(key, from)
+  }
+
+  async #openDeputy(guest: DeputyGuest): Promise<Duplex> {
+    if (this.#forward === undefined) throw starting()
+    // The host's ban says nothing about the invitation, so the guest may still use a standby.
+    if (this.#options.isBanned(guest.from))
+      throw new TransferError(TransferErrorCode.gone, "the owner of the service's host does not admit this node")
+    return await this.#forward(guest)
+  }
+}
+
+function starting(): TransferError {
+  return new TransferError(TransferErrorCode.gone, 'it is still starting')
 }
 
 function reasonOf(error: unknown): string {

@@ -32,12 +32,13 @@ export class FakeNode implements ReplicaNode {
   readonly views = new Map<string, JobView>()
   readonly submitted: JobSubmission[] = []
   readonly identity = createIdentity()
+  readonly banned = new Set<PeerId>()
   /** Reaches all fake nodes of this process. */
   readonly invited = new ServiceInvitations({
     network: 'fake',
     p2p: { self: this.identity.peer, addrs: () => [], learn: () => {} },
     client: { service: async (peer, key, signal) => await this.#visit(peer, key, signal) },
-    isBanned: () => false,
+    isBanned: (peer) => this.banned.has(peer),
     sign: this.identity.sign,
     verify: createVerify()
   })

@@ -11,7 +11,11 @@ const TERM_MS = 60 * 86_400_000
 const needs = { termMs: TERM_MS, nodes: 1, maxPriceMicroPerGpuHour: 0 }
 export const job = { needs, command: ['python', 'main.py'] } as unknown as ServiceSubmission['job']
 
-export async function setUp(t: ExecutionContext, program: Program, options: Pick<ServicesOptions, 'webOrigins'> = {}) {
+export async function setUp(
+  t: ExecutionContext,
+  program: Program,
+  options: Pick<ServicesOptions, 'webOrigins' | 'host'> = {}
+) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-services-'))
   await writeFile(join(dir, 'main.py'), '')
   const dataDir = join(dir, 'data')

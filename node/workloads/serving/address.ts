@@ -10,6 +10,7 @@ import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Queue } from '../../core/queues.ts'
+import type { Via } from '../../jobs/invitations/invitation.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
 import type { MetricsRow, ServiceMetrics } from './metrics.ts'
@@ -33,11 +34,18 @@ export interface Access {
   network?: Listener
 }
 
+/** The host of a deputy. Guests cannot reach a deputy themselves, since it has no network of its own. */
+export interface ServicesHost {
+  via: () => Promise<Via>
+}
+
 export interface ServiceAddressOptions extends Pick<Callers, 'isOwnerOnly'> {
   /** The state directory of all services. */
   folder: string
   services: () => readonly Served[]
   webOrigins: readonly string[]
+  /** Only a deputy has one. */
+  host?: ServicesHost | undefined
 }
 
 interface OpenEndpoint {
@@ -91,6 +99,11 @@ export class ServiceAddress {
   /** A service's request metrics since this node started. */
   async metricsOf(service: string): Promise<MetricsRow[]> {
     return (await this.#metrics?.of(service)) ?? []
+  }
+
+  /** The way to this node, if guests cannot dial it. */
+  async via(): Promise<Via | undefined> {
+    return await this.#options.host?.via()
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The API keys with which guests use this node's services. */
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { Queue } from '../../core/queues.ts'
+import { KEY_PREFIX } from '../../jobs/invitations/invitation.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { Guest, type KeyPlan, type KeyRecord } from './guest.ts'
@@ -34,7 +35,7 @@ export class Keys {
       const message = `a key for ${plan.name} already exists: choose another name, or remove it with \`swarm serve key remove ${plan.name}\``
       throw new WorkloadError('service', 'KEY_TAKEN', message)
     }
-    const key = `swarm-${randomBytes(24).toString('base64url')}`
+    const key = KEY_PREFIX + randomBytes(24).toString('base64url')
     const initialUsage = { requests: 0, tokens: { prompt: 0, completion: 0 } }
     const record = { ...plan, ...initialUsage, kind, digest: digestOf(key).toString('hex'), createdAt: this.#now() }
     await this.#replace(plan.name, this.#createGuest(record))

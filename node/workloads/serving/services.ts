@@ -14,7 +14,7 @@ import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { knownJob, separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
-import { type Access, type Listener, ServiceAddress } from './address.ts'
+import { type Access, type Listener, ServiceAddress, type ServiceAddressOptions } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedService, JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
@@ -61,7 +61,7 @@ export interface ServiceSubmission extends ServicePlan {
   namedAfter?: string | undefined
 }
 
-export interface ServicesOptions {
+export interface ServicesOptions extends Pick<ServiceAddressOptions, 'host'> {
   node: ReplicaNode & Pick<SwarmNode, 'invited' | 'nextAt'> & PinningNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
@@ -98,6 +98,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     this.#options = options
     this.address = new ServiceAddress({
       folder: this.root,
+      host: options.host,
       services: () => this.served(),
       isOwnerOnly: () => isOwnerOnly(options.dataDir),
       webOrigins: options.webOrigins ?? []

@@ -42,8 +42,9 @@ export class Sharing {
   async invite(service: string, plan: Omit<KeyPlan, 'services'>): Promise<KeyView & { invitation: string }> {
     await this.#checkExist([service])
     const { address } = this.#services
+    const via = await address.via()
     const { key, view } = await address.keys.add({ ...plan, services: [service] }, 'invitation')
-    return { ...view, invitation: this.#node.invited.invite({ key, service, expiresAt: plan.expiresAt }) }
+    return { ...view, invitation: this.#node.invited.invite({ key, service, expiresAt: plan.expiresAt, via }) }
   }
 
   /** Keys and invitations, the newest first. */

@@ -1,0 +1,60 @@
+/**
+ * The entry for the guests of deputies' services. They may be strangers, so they get nothing but a stream to a running
+ * deputy, which checks their key.
+ */
+import { once } from 'node:events'
+import type { IncomingHttpStatusHeader } from 'node:http2'
+import type { Duplex } from 'node:stream'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { Slots } from '../../core/slots.ts'
+import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
+import type { DeputyGuest } from '../../jobs/invitations/invited.ts'
+import { ControlPath, GuestHeader, GuestStatus } from '../control.ts'
+import { httpSocketOf } from '../http-socket.ts'
+import type { HostedDeputy } from './hosted-deputy.ts'
+
+export const MAX_GUESTS_PER_DEPUTY = 256
+/** Half of the node's connections. The others remain for jobs, and for the commands of deputies' users. */
+const MAX_GUESTS = 512
+/** Leaves a guest's node the time to try a standby. */
+const ADMISSION_MS = 4000
+
+type ChannelOf = (user: PeerId) => HostedDeputy['guestChannel']
+
+export class Guests {
+  readonly #channelOf: ChannelOf
+  readonly #connections = new Slots(MAX_GUESTS_PER_DEPUTY, MAX_GUESTS)
+
+  constructor(channelOf: ChannelOf) {
+    this.#channelOf = channelOf
+  }
+
+  /** The caller must close the stream. @throws TransferError */
+  async connect({ user, key, from }: DeputyGuest): Promise<Duplex> {
+    const channel = this.#channelOf(user)
+    if (channel === undefined) throw notRunning()
+    const slot = this.#connections.take(user)
+    if (slot === undefined) throw new TransferError(TransferErrorCode.busy, 'too many connections of guests')
+    let stream: Duplex | undefined
+    let status: number | undefined
+    try {
+      stream = channel.open(ControlPath.guest, { [GuestHeader.key]: key, [GuestHeader.peer]: from })
+      const signal = AbortSignal.timeout(ADMISSION_MS)
+      const [headers] = (await once(stream, 'response', { signal })) as [IncomingHttpStatusHeader]
+      status = headers[':status']
+    } catch {
+      // It has just stopped, or does not respond.
+    }
+    if (status === GuestStatus.admitted && stream?.destroyed === false)
+      return httpSocketOf(stream.once('close', slot.free))
+    stream?.destroy()
+    slot.free()
+    if (status !== GuestStatus.refused) throw notRunning()
+    throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
+  }
+}
+
+/** It is the same for a user without a deputy, so that strangers do not learn who has one. */
+function notRunning(): TransferError {
+  return new TransferError(TransferErrorCode.gone, 'the deputy with this service is not running')
+}
