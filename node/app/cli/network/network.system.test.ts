@@ -109,7 +109,7 @@ test('only a yes in a terminal shows a name in the queue, and it can be withdraw
   t.like(await json('network'), { shownName: 'anna' })
   await json('network', 'hide-name')
   t.like(await json('network'), { shownName: '' })
-  t.like(await json('network', 'show-name', 'Anna'), { shownName: 'Anna' })
+  t.like(await json('network', 'show-name', 'Anna'), { shownName: 'anna' }, 'the name that the admin signed')
 })
 
 test('a node with jobs stays in its network, and nothing has changed', async (t) => {
