@@ -217,6 +217,8 @@ export const DEFAULT_TERMS = Object.freeze({
   phaseTimeoutMs: 60_000,
   retentionMs: 86_400_000
 })
+/** The default `orphanMs` of a service's replica. A standby may need its GPUs, and holds a request for nine minutes. */
+export const REPLICA_ORPHAN_MS = 120_000
 /** The maximum time from Lease to Started, excluding large downloads. */
 export const MAX_PHASE_TIMEOUT_MS = 1_800_000
 /** The slowest image or data download that a start waits for: 4 Mbit/s. */

@@ -74,7 +74,7 @@ export const PHASES = {
   ),
   orphan: field(
     time('1s', formatDuration(TERMS_BOUNDS.orphanMs[1])),
-    'how long the job survives while your node and its providers cannot reach each other (default: 10m; with friends, the time limit of a job that cannot restart)'
+    'how long the job survives while your node and its providers cannot reach each other (default: 10m; 2m for a replica; with friends, the time limit of a job that cannot restart)'
   )
 }
 

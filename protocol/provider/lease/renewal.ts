@@ -109,10 +109,10 @@ export function onAskRefused(transition: Transition, row: LeaseRow, from: PeerId
 
 /**
  * The peers that may sign renewals. Delegates cannot sign for a paid lease or for their own lease. A requester may sign
- * even if it is also the provider.
+ * even if it is also the provider. A replica is useless without its requester, so its members must not keep it alive.
  */
 function signersOf(transition: Transition, row: LeaseRow): PeerId[] {
-  if (row.grant.payment !== undefined) return [row.requester]
+  if (row.grant.payment !== undefined || row.needs.isService === true) return [row.requester]
   const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== transition.options.self)
   return distinct([row.requester, ...delegates])
 }

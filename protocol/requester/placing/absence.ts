@@ -1,6 +1,6 @@
 /** The lease terms that apply while the providers and the requester cannot reach each other. */
 import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from '../../fit/absence.ts'
-import { DEFAULT_TERMS } from '../../limits.ts'
+import { DEFAULT_TERMS, REPLICA_ORPHAN_MS } from '../../limits.ts'
 import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnownProvider } from '../payment/allowance.ts'
@@ -22,6 +22,7 @@ export function absenceTerms(transition: Transition, job: Job, members: PeerId[]
   const jobOrphanMs = job.spec.times?.orphanMs
   const orphanMs = jobOrphanMs ?? transition.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
   const isDefault = jobOrphanMs === undefined && orphanMs === DEFAULT_TERMS.orphanMs
+  if (isDefault && job.spec.needs.isService === true) return { orphanMs: REPLICA_ORPHAN_MS }
   const isUnattended =
     isDefault && job.spec.outlastsSilence === true && members.every((peer) => isKnownProvider(transition, job, peer))
   return isUnattended ? UNATTENDED_TERMS : { orphanMs }
