@@ -17,6 +17,8 @@ export const ControlPath = {
   report: '/report',
   /** Stops all work. Responds once the providers have ended it. */
   cancel: '/cancel',
+  /** Stops the replicas of all services, because the deputy will not be back soon. Responds once they have ended. */
+  release: '/release',
   /** Deletes all logins. */
   logout: '/logout',
   /** Carries the protocol of `--on`. */

@@ -93,6 +93,14 @@ it(`${NEEDS} a service answers at one address, goes on without a lost provider a
   t.deepEqual(await until('the replicas of before', readyJobs, TIMEOUT_MS), kept)
   t.true(kept.includes((await ask())[1] ?? ''), 'address and key are those of before')
 
+  const stopped = await stage.swarm(requester, 'stop')
+  t.regex(stopped.stderr, /frees the GPUs of these services.*: chat\n/)
+  t.notRegex(stopped.stderr, /keep running/)
+  await stage.expectNothingLeft(t)
+  await testnet.start(requester)
+  const replaced = await until('new replicas', readyJobs, TIMEOUT_MS)
+  t.true(replaced.includes((await ask())[1] ?? '') && !replaced.some((one) => kept.includes(one)))
+
   t.is((await stage.swarm(requester, 'serve', 'stop', 'chat')).code, 0)
   await stage.expectNothingLeft(t)
   await stage.checkHistory(t)

@@ -105,7 +105,7 @@ export interface JobFields {
         prepare?: string | undefined
         /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long the job survives while your node and its providers cannot reach each other (default: 10m; with friends, the time limit of a job that cannot restart) */
+        /** how long the job survives while your node and its providers cannot reach each other (default: 10m; 2m for a replica; with friends, the time limit of a job that cannot restart) */
         orphan?: string | undefined
       }
     | undefined
@@ -2630,6 +2630,8 @@ export interface Operations {
         usedBytes: number
         /** the number of results that its user has not downloaded */
         uncollected: number
+        /** the number of services that it runs, if any */
+        services?: number | undefined
         createdAt: number
         /** when its user's machine last asked for it */
         contactAt: number
@@ -2653,6 +2655,8 @@ export interface Operations {
         usedBytes: number
         /** the number of results that its user has not downloaded */
         uncollected: number
+        /** the number of services that it runs, if any */
+        services?: number | undefined
         createdAt: number
         /** when its user's machine last asked for it */
         contactAt: number

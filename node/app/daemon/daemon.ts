@@ -11,9 +11,10 @@ import { notifyReady } from '../connection/background.ts'
 import { backgroundLog } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import type { ApiContext } from '../http/context.ts'
+import type { ApiServer } from '../http/server.ts'
 import type { Sink } from '../terminal/output.ts'
 import { execRestart } from './again.ts'
-import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
+import { exitOnStopSignal, lifecycle, type LifecycleHooks } from './lifecycle.ts'
 import { nodeOutput, type StderrKind } from './log-file.ts'
 import { createNodeLog } from './log.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
@@ -40,7 +41,7 @@ interface DaemonOptions {
   /** Called before the API listens and workloads resume. */
   onCreated?: (node: SwarmNode) => Promise<void>
   /** Called once the API is listening, with the sink of the node's log. */
-  onReady: (node: SwarmNode, err: Sink) => Promise<void>
+  onReady: (node: SwarmNode, err: Sink, api: ApiServer) => Promise<void>
 }
 
 /** Resolves with the exit code when the node has ended. */
@@ -75,21 +76,22 @@ export async function runDaemon(
   if (onCreated !== undefined) await closeOnFailure(node, onCreated(node))
   const stopController = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
-  const nodeLifecycle = lifecycle(
-    node,
-    err,
-    async () => {
+  let isRestarting = false
+  let closeServices: ApiServer['closeServices'] | undefined
+  const hooks: LifecycleHooks = {
+    async detachFromTerminal() {
       err.moveToFile()
       log = await createNodeLog(err, config.logLevel)
       log.write('info', 'the terminal was closed; the node keeps running in the background until `swarm stop`')
     },
-    config
-  )
+    // A restart keeps the replicas, which saves a cold start. Only its host knows whether a deputy will be back soon.
+    closeServices: async () => await closeServices?.(!isRestarting && deputyHost === undefined)
+  }
+  const nodeLifecycle = lifecycle(node, err, hooks, config)
   startupSignalHandlers[Symbol.dispose]()
   // A repeated signal must not kill a node that has closed and is about to exit.
   process.on('SIGTERM', () => {})
   let isShutdownRequested = false
-  let isRestarting = false
   const shutdown: ApiContext['shutdown'] = async (options) => {
     isShutdownRequested = true
     isRestarting = options?.restart === true
@@ -123,8 +125,9 @@ export async function runDaemon(
     stopController.abort()
     throw error
   })
+  closeServices = api.closeServices
   try {
-    await onReady(node, err)
+    await onReady(node, err, api)
     void logNotices(node, () => log, stopController.signal).catch(onFault)
     void logNewerVersions(node, () => log, stopController.signal).catch(onFault)
     void loginRelayWatcher?.watch(node, stopController.signal).then(nodeLifecycle.giveUp, () => {})

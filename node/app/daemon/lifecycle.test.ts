@@ -6,9 +6,10 @@ import { lifecycle } from './lifecycle.ts'
 import type { NodeOutput } from './log-file.ts'
 
 /** A node with one job of others, or without. Its `closed` is settled by the test. */
-function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 0 } = {}) {
+function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 0, servicesHang = false } = {}) {
   const closed = Promise.withResolvers<void>()
   const drained = Promise.withResolvers<boolean>()
+  const closing = Promise.withResolvers<void>()
   const called: string[] = []
   const node = {
     ownerLink: { refused: new Promise(() => {}) },
@@ -19,19 +20,26 @@ function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 
         settings: { offering },
         leases: Array.from({ length: leases }, () => ({ job: 'j', name: '', requester: 'anna' }))
       }),
+      limitShutdown: () => {},
       drain: async () => await drained.promise
     },
     status: async () => ({ activeJobs: [], paidJobs: [], waitingJobs: [] }),
     close: async () => {
       called.push('close')
+      closing.resolve()
       await closed.promise
     }
   }
   const output = { isFile, line: () => {} } as unknown as NodeOutput
   const goOn = async (): Promise<void> => void called.push('go on')
-  const life = lifecycle(node as unknown as SwarmNode, output, goOn)
+  const closeServices = async (): Promise<void> => {
+    called.push('services')
+    if (servicesHang) await closed.promise
+  }
+  const hooks = { detachFromTerminal: goOn, closeServices }
+  const life = lifecycle(node as unknown as SwarmNode, output, hooks, { shutdownTimeout: 4000 })
   t.teardown(() => closed.resolve())
-  return { life, called, closed, drained }
+  return { life, called, closed, closing, drained }
 }
 
 test.serial('a node that fails while it drains has ended only when it is taken down', async (t) => {
@@ -49,7 +57,7 @@ test.serial('a node that fails while it drains has ended only when it is taken d
 test.serial('without its terminal, a node goes on if it is offered, and ends if it has nothing to do', async (t) => {
   for (const [options, expected] of [
     [{ offering: true }, ['go on']],
-    [{ offering: false }, ['close']],
+    [{ offering: false }, ['services', 'close']],
     [{ offering: false, isFile: true }, []]
   ] as const) {
     const { life, called, closed } = setUp(t, options)
@@ -59,4 +67,15 @@ test.serial('without its terminal, a node goes on if it is offered, and ends if 
     closed.resolve()
     await life.ended
   }
+})
+
+test.serial('services close before their node, which does not wait for them beyond its deadline', async (t) => {
+  const { life, called, closed, closing } = setUp(t, { servicesHang: true })
+  process.emit('SIGTERM')
+  process.emit('SIGTERM')
+  await yieldToEventLoop()
+  t.deepEqual(called, ['services'])
+  await closing.promise
+  closed.resolve()
+  t.is(await life.ended, 0)
 })

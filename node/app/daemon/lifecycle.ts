@@ -7,6 +7,7 @@ import { constants } from 'node:os'
 import type { Config } from '../../core/config/index.ts'
 import { lifetimeOf } from '../../core/offering/lifetime.ts'
 import { formatDuration } from '../../core/text/duration.ts'
+import { settleWithin } from '../../core/waiting.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { JobPhase } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -39,6 +40,9 @@ const EXIT_MARGIN_MS = 200
 /** Time to notify requesters, even if the deadline passed while the machine was suspended. */
 const MIN_SHUTDOWN_MS = 2000
 
+/** How long services may take to close. Providers finish stopping a replica on their own after that. */
+const CLOSE_SERVICES_MS = 10_000
+
 /** Exits on a stop signal until it is disposed. A container's first process ignores signals without a handler. */
 export function exitOnStopSignal(): Disposable {
   const exit = (signal: (typeof STOP_SIGNALS)[number]): never => process.exit(128 + constants.signals[signal])
@@ -50,6 +54,13 @@ export function exitOnStopSignal(): Disposable {
   }
 }
 
+export interface LifecycleHooks {
+  /** Detaches the node from its closed terminal. */
+  detachFromTerminal: () => Promise<void>
+  /** Called once, before the node closes. */
+  closeServices: () => Promise<void>
+}
+
 export interface Lifecycle {
   /** Stops the node and its leases. Resolves once the shutdown is initiated. */
   shutdown: () => Promise<void>
@@ -59,20 +70,25 @@ export interface Lifecycle {
   ended: Promise<number>
 }
 
-/**
- * Handles signals until the node has stopped.
- * @param detachFromTerminal detaches the node from its closed terminal
- */
+/** Handles signals until the node has stopped. */
 export function lifecycle(
   node: SwarmNode,
   sink: NodeOutput,
-  detachFromTerminal: () => Promise<void>,
+  { detachFromTerminal, closeServices }: LifecycleHooks,
   timeLimits: Partial<Pick<Config, 'for' | 'shutdownTimeout'>> = {}
 ): Lifecycle {
   let interrupts = 0
   let closing: Promise<void> | undefined
-  const close = (): Promise<void> => (closing ??= closeNode(node, sink))
+  let deadline: { mono: number; timer: NodeJS.Timeout | undefined } | undefined
+  let closingServices: Promise<void> | undefined
+  const closeServicesInTime = (): Promise<void> => {
+    const leftMs = (deadline?.mono ?? Infinity) - performance.now()
+    return (closingServices ??= settleWithin(Math.min(CLOSE_SERVICES_MS, leftMs / 4), closeServices()))
+  }
+  const close = (): Promise<void> => (closing ??= closeServicesInTime().then(async () => await closeNode(node, sink)))
   const closeAtOnce = async (): Promise<void> => {
+    // Hosted jobs may use up all the time that is left.
+    void closeServicesInTime()
     if (node.provider.view().leases.length > 0) await node.provider.endLeases()
     await close()
   }
@@ -93,7 +109,6 @@ export function lifecycle(
     else sink.line('the node is stopping; press Ctrl+C again to quit immediately')
   }
   const onTerminate = (): void => void closeAtOnce().catch(fail)
-  let deadline: { mono: number; timer: NodeJS.Timeout | undefined } | undefined
   const stopWithin = (reason: string, withinMs = Infinity): void => {
     const mono = performance.now() + withinMs
     // srun delivers SIGTERM twice, so a repeated signal must not extend the deadline.

@@ -27,6 +27,7 @@ import { waitForProviders } from '../connection/background.ts'
 import { configuredSocket } from '../connection/connect.ts'
 import { runDaemon } from '../daemon/daemon.ts'
 import { type ApiClient, apiClient } from '../http/client.ts'
+import type { ApiServer } from '../http/server.ts'
 import { type RetentionHooks, serveSession } from '../remote/host.ts'
 import { GatewayProxy } from './gateway-proxy.ts'
 import { HostLink } from './host-link.ts'
@@ -41,6 +42,7 @@ const SWEEP_INTERVAL_MS = 10_000
 interface Deputy {
   node: SwarmNode
   config: Config
+  api: ApiServer
   client: ApiClient
   socket: string
   root: string
@@ -72,6 +74,7 @@ export async function serveDeputy(invocation: Invocation<object>): Promise<numbe
     if (path === ControlPath.mandate) return await deputy.node.mandates.adopt(argument as Mandate)
     if (path === ControlPath.report) return await report(deputy, argument as Usage)
     if (path === ControlPath.logout) return deputy.logins.logOut()
+    if (path === ControlPath.release) return await deputy.api.closeServices(true)
     if (path === ControlPath.cancel) return await cancel(deputy)
     throw new Error(`${path} is unknown`)
   }
@@ -115,7 +118,7 @@ async function runNode(
     deputyHost: env[HOST_VARIABLE],
     servicesHost: host,
     onCreated: async (node) => await node.mandates.adopt(mandate),
-    async onReady(node, err) {
+    async onReady(node, err, api) {
       host.admitGuestsTo(node.invited)
       const client = apiClient(socket)
       const root = `${config.dataDir}-remote`
@@ -130,7 +133,7 @@ async function runNode(
       const sweep = (): void => void logins.sweep().catch((error: Error) => err.line(`logins: ${error.message}`))
       setInterval(sweep, SWEEP_INTERVAL_MS).unref()
       const joined = waitForProviders(client, { config }, err).catch(() => {})
-      onReady({ node, config, client, socket, root, retention, logins, quotaBytes, joined })
+      onReady({ node, config, api, client, socket, root, retention, logins, quotaBytes, joined })
     }
   })
 }

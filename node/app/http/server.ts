@@ -51,6 +51,11 @@ export interface ServeOptions {
 
 export interface ApiServer {
   readonly socket: string
+  /**
+   * Closes the services while the node is still connected. They resume at its next start.
+   * @param freesGpus whether their replicas, and those of the hosted deputies, are stopped
+   */
+  closeServices: (freesGpus: boolean) => Promise<void>
   /** Aborts open requests and removes the socket. Later calls return the same promise. */
   close: () => Promise<void>
 }
@@ -125,6 +130,13 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   let closing: Promise<void> | undefined
   return {
     socket,
+    async closeServices(freesGpus) {
+      // Batches and fine-tuning jobs are first, so that they do not take the end of a service for their own failure.
+      const closed = Promise.allSettled([openAi.close()]).then(
+        async () => await (freesGpus ? services.release() : services.close())
+      )
+      await Promise.all([closed, freesGpus && deputyHost.releaseReplicas()])
+    },
     close: () =>
       (closing ??= close(server, socket, async () => {
         closeAttachments()

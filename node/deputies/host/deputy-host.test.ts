@@ -42,7 +42,7 @@ class Bench {
   onFault = (error: unknown): void => this.#t.fail(String(error))
   isOnline = false
   startError: string | undefined
-  work: Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'uncollected' | 'nextDeletionAt'> = {
+  work: Pick<DeputyReport, 'isBusy' | 'isReceiving' | 'unfinished' | 'uncollected' | 'nextDeletionAt'> = {
     isBusy: false,
     uncollected: []
   }
@@ -243,6 +243,33 @@ test('a deputy with work returns after a crash, and after a long downtime of its
   await bench.pass(MINUTE_MS)
   t.true(bench.has('anna'))
 })
+
+const STOPS: Array<[string, (bench: Bench) => Promise<void>, boolean]> = [
+  ['its host restarts', async () => {}, false],
+  ['its host stops', async (bench) => await bench.host.releaseReplicas(), true],
+  [
+    'deputies are turned off',
+    async (bench) => {
+      bench.config.deputies = 'off'
+      await bench.pass(0)
+      bench.config.deputies = 'friends'
+    },
+    true
+  ]
+]
+
+for (const [what, stop, freesGpus] of STOPS)
+  test(`a deputy ${freesGpus ? 'stops' : 'keeps'} its replicas if ${what}, and returns`, async (t) => {
+    const bench = new Bench(t)
+    bench.work = { isBusy: true, uncollected: [], unfinished: [{ kind: 'service', id: 'chat', name: 'chat' }] }
+    await bench.use()
+    await bench.ask('sync')
+    t.like(await bench.host.list(), { deputies: [{ services: 1 }] })
+    await stop(bench)
+    await bench.restart()
+    t.is(bench.calls.includes(ControlPath.release), freesGpus)
+    t.true(await until(() => bench.sandboxes.size === 1, 30_000))
+  })
 
 for (const state of ['idle', 'failing to start', 'turned off'])
   test(`a deputy that is ${state} after a long outage is kept for three more days`, async (t) => {

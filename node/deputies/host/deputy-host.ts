@@ -75,6 +75,15 @@ export class DeputyHost {
     void this.review()
   }
 
+  /**
+   * Frees the GPUs of their services before this node stops, since they have no network afterwards. They keep running
+   * until `close`, to download the results of jobs that ran here.
+   */
+  async releaseReplicas(): Promise<void> {
+    this.#cleanup.dispose()
+    await Promise.all([...this.#deputies.values()].map(async (deputy) => await deputy.releaseReplicas()))
+  }
+
   /** Their work continues when the node starts again. */
   async close(): Promise<void> {
     this.#cleanup.dispose()
@@ -290,6 +299,7 @@ export class DeputyHost {
     const { usedBytes, createdAt, contactAt, report } = deputy.record
     const why = this.#hindrance(user, deputy) ?? deputy.problem
     const isBusy = deputy.isRunning && report?.isBusy === true
+    const services = report?.unfinished?.filter(({ kind }) => kind === 'service').length ?? 0
     const stateAtRest = why === undefined ? 'idle' : 'stopped'
     return {
       user,
@@ -297,6 +307,7 @@ export class DeputyHost {
       state: isBusy ? 'busy' : deputy.isRunning ? 'running' : stateAtRest,
       usedBytes,
       uncollected: report?.uncollected.filter(({ deletesAt }) => deletesAt > report.at).length ?? 0,
+      ...(isBusy && services > 0 && { services }),
       createdAt,
       contactAt,
       ...omitUndefined({ why, deletesAt: isBusy ? undefined : deputy.deletesAt })

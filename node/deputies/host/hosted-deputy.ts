@@ -20,6 +20,8 @@ import type { DeputySandbox, SandboxOptions } from './sandbox.ts'
 const START_TIMEOUT_MS = 80_000
 const CALL_TIMEOUT_MS = MINUTE_MS
 const STOP_GRACE_MS = 3000
+/** How long a deputy may take to stop its replicas. */
+const RELEASE_MS = 8000
 /** Well below `REPORT_WAIT_MS`, so that a slow deputy does not make its host look silent. */
 const FRESH_REPORT_MS = 1200
 const REPORT_INTERVAL_MS = 30_000
@@ -169,7 +171,16 @@ export class HostedDeputy {
 
   /** Its work continues at the next start. */
   async stop(): Promise<void> {
-    if (this.#sandbox !== undefined) await this.#queue.run(async () => await this.#stop(STOP_GRACE_MS))
+    if (this.#sandbox === undefined) return
+    await this.#queue.run(async () => {
+      await this.releaseReplicas()
+      await this.#stop(STOP_GRACE_MS)
+    })
+  }
+
+  /** Frees the GPUs of its services, which resume only at its next start. Never rejects. */
+  async releaseReplicas(): Promise<void> {
+    await this.#sandbox?.channel.call(ControlPath.release, {}, RELEASE_MS).catch(() => {})
   }
 
   async close(): Promise<void> {

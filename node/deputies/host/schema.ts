@@ -11,6 +11,7 @@ export const HostedDeputySchema = z.object({
   why: z.string().optional().describe('why it cannot run, or has no network'),
   usedBytes: Count,
   uncollected: Count.describe('the number of results that its user has not downloaded'),
+  services: Count.optional().describe('the number of services that it runs, if any'),
   createdAt: Count,
   contactAt: Count.describe("when its user's machine last asked for it"),
   deletesAt: Count.optional().describe('when it is deleted, unless it gets work or is contacted before')

@@ -90,38 +90,40 @@ test('a file with mistakes asks nothing, and the batch names each line with Open
   await t.throwsAsync(client.batches.create({ ...asked, input_file_id: 'file-1' }), { message: /no file file-1/ })
 })
 
-test('a restart of the node and a lost replica cost no line, and none is answered twice', async (t) => {
-  const asked: Array<{ res: ServerResponse; body: string }> = []
-  let isOpen = false
-  const program = engine((_, res, body) => {
-    if (isOpen || asked.length < 2) echo(res, body)
-    asked.push({ res, body })
+for (const how of ['restart', 'stop'])
+  test(`a ${how} of the node and a lost replica cost no line, and none is answered twice`, async (t) => {
+    const asked: Array<{ res: ServerResponse; body: string }> = []
+    let isOpen = false
+    const program = engine((_, res, body) => {
+      if (isOpen || asked.length < 2) echo(res, body)
+      asked.push({ res, body })
+    })
+    const { clientOf, services, parts, open, live, node } = await setUp(t, program)
+    const client = await clientOf()
+    const ids = Array.from({ length: 40 }, (_, at) => `line-${at}`)
+    const { id } = await create(
+      client,
+      ids.map((one) => line(one))
+    )
+    await reached(client, id, ({ request_counts: counts }) => counts?.completed === 2)
+    if (how === 'restart') node.leave()
+    await parts.close()
+    await (how === 'restart' ? services.close() : services.release())
+    isOpen = how === 'stop'
+    node.start()
+    const next = open()
+    await live(next)
+    const again = await clientOf(undefined, next)
+    // The first replica is lost with all that it was asked.
+    isOpen = true
+    node.end('j-1', 'provider-lost')
+    const done = await ended(again, id)
+    t.like(done, { status: 'completed', request_counts: { total: 40, completed: 40, failed: 0 } })
+    const results = await resultsIn(again, done.output_file_id)
+    t.deepEqual(idsIn(results), ids.toSorted())
+    for (const { custom_id: one, response } of results) t.is(response?.body.choices[0]?.message.content, one)
+    t.is(done.usage?.output_tokens, 120)
   })
-  const { clientOf, services, parts, open, live, node } = await setUp(t, program)
-  const client = await clientOf()
-  const ids = Array.from({ length: 40 }, (_, at) => `line-${at}`)
-  const { id } = await create(
-    client,
-    ids.map((one) => line(one))
-  )
-  await reached(client, id, ({ request_counts: counts }) => counts?.completed === 2)
-  node.leave()
-  await parts.close()
-  await services.close()
-  node.start()
-  const next = open()
-  await live(next)
-  const again = await clientOf(undefined, next)
-  // The first replica is lost with all that it was asked.
-  isOpen = true
-  node.end('j-1', 'provider-lost')
-  const done = await ended(again, id)
-  t.like(done, { status: 'completed', request_counts: { total: 40, completed: 40, failed: 0 } })
-  const results = await resultsIn(again, done.output_file_id)
-  t.deepEqual(idsIn(results), ids.toSorted())
-  for (const { custom_id: one, response } of results) t.is(response?.body.choices[0]?.message.content, one)
-  t.is(done.usage?.output_tokens, 120)
-})
 
 test('people come first: a batch gives its places back when somebody asks, and goes on after that', async (t) => {
   const asked: Array<{ res: ServerResponse; body: string; isOver: boolean }> = []

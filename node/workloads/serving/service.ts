@@ -226,8 +226,7 @@ export class Service implements Backends, Workload {
 
   /** Stops all replicas, and resolves once their jobs have been told to stop. */
   async end(): Promise<void> {
-    await this.leave()
-    await this.replicas.end()
+    await Promise.all([this.leave(), this.replicas.end()])
   }
 
   /** Stops managing the service, and leaves its replicas running. */

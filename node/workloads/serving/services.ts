@@ -113,7 +113,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     })
   }
 
-  /** Restores the services from before the node last stopped. Their replicas kept running in the meantime. */
+  /** Restores the services from before the node last stopped. Replicas that still run are adopted. */
   override async open(): Promise<void> {
     this.#options.node.invited.onConnection(async (key, from) => {
       await this.opened()
@@ -313,9 +313,19 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   /** Closes the endpoint. Replicas keep running, and calls to `wait` stay pending until their signals abort. */
   override async close(): Promise<void> {
+    // The endpoint is first, so that its requests learn the true reason.
+    await this.address.close()
     await super.close()
     this.joined.close()
+  }
+
+  /** Like `close`, but stops the replicas too, and resolves once they have ended. The next `open` starts new ones. */
+  async release(): Promise<void> {
+    await this.opened()
     await this.address.close()
+    await Promise.all([this.close(), ...this.all.map(async (service) => await service.end())])
+    const replicas = this.all.flatMap((service) => service.replicas.all)
+    await Promise.allSettled(replicas.map(async ({ id }) => await this.#options.node.wait(id)))
   }
 
   #start(folder: WorkloadFolder<ServiceSetup>, setup: ServiceSetup, isNew = false): void {

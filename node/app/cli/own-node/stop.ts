@@ -20,6 +20,7 @@ import { plain } from '../../format/text.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { monitorOf } from '../../setup/confinement.ts'
 import { placedJobs, waitingJobsNote } from '../../job-text/node-stop.ts'
+import { findInterruptedServices, printInterruptedServices } from './interrupted-services.ts'
 import { confirmEndOfPaidJobs } from './paid-jobs.ts'
 
 export interface StopFlags extends DrainFlags {
@@ -51,6 +52,8 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
       : error
   })
   const { activeJobs, paidJobs, warnings } = status
+  const { replicas, ...interrupted } = await findInterruptedServices(client)
+  if (!output.json) printInterruptedServices(output.err, interrupted, 'stop')
   await confirmEndOfPaidJobs(output, paidJobs, flags.force === true)
   // For a confined node, use the PID of its privileged monitor process. The node itself is not trusted: it could report
   // a dead PID and keep running.
@@ -87,14 +90,18 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
       pid,
       activeJobs,
       ...(paidJobs.length > 0 && { paidJobs }),
+      ...(interrupted.services.length > 0 && { services: interrupted.services }),
+      ...(interrupted.deputies.length > 0 && { deputies: interrupted.deputies }),
       unwritten: [...unwritten]
     })
     return ExitCode.ok
   }
   output.err.line(`stopped the node (pid ${pid})`)
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
-  if (status.waitingJobs.length > 0) output.err.line(waitingJobsNote(status.waitingJobs))
-  const remoteJobs = placedJobs(status, status.provider.leases)
+  const isKept = (job: string): boolean => !replicas.includes(job)
+  const waitingJobs = status.waitingJobs.filter(isKept)
+  if (waitingJobs.length > 0) output.err.line(waitingJobsNote(waitingJobs))
+  const remoteJobs = placedJobs(status, status.provider.leases).filter(isKept)
   if (remoteJobs.length > 0)
     output.err.line(
       `its jobs keep running on their providers: ${remoteJobs.join(', ')}; their results are downloaded when the node is restarted`

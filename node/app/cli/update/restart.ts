@@ -8,6 +8,7 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
 import { backgroundLog, findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { drain, type DrainFlags, reportDrainInterrupted, drainCanceledError } from '../own-node/drain.ts'
+import { findInterruptedServices, printInterruptedServices } from '../own-node/interrupted-services.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
@@ -57,6 +58,7 @@ export async function restartNode(
     )
   if (installed.newer === undefined) return notRestarted(true, 'the running node already has this version')
   const ownJobs = await ownJobsCutOff(client, status)
+  printInterruptedServices(err, await findInterruptedServices(client), 'restart')
   const choice = await chooseRestart(invocation, status, ownJobs)
   if (choice === 'never')
     return notRestarted(

@@ -79,6 +79,8 @@ export class ReplicaSet {
   #capacityFreedAt: number | undefined
   /** True while the service is being marked as failed, or rolled back to its previous program. */
   #isGivingUp = false
+  /** True while replicas are being adopted, so that the remaining ones do not count as missing. */
+  #isResuming = false
   /** When the last replica was submitted. It never decreases, even if the clock is set back. */
   #submittedAt = 0
 
@@ -138,6 +140,7 @@ export class ReplicaSet {
   /** Adopts the replicas that were started before this node restarted. */
   resume(): void {
     this.#wasPlaced = true
+    this.#isResuming = true
     const { node, results, setup } = this.#options
     for (const { job, output, phase } of node.jobs()) {
       if (dirname(output) !== results || phase === 'ended') continue
@@ -147,6 +150,7 @@ export class ReplicaSet {
       if (submittedAt < setup().openedAt) void node.stop(job).catch(() => {})
       else this.#track(job, generation, { isResumed: true, mostMicro: Infinity })
     }
+    this.#isResuming = false
   }
 
   /** Resets the failure history, because the user has changed the configuration. */
@@ -164,16 +168,19 @@ export class ReplicaSet {
 
   /** Stops all replicas. Resolves once the stop has been requested for each job. */
   async end(): Promise<void> {
-    await this.leave()
     const { node } = this.#options
-    await Promise.all(this.all.map(async ({ id }) => await node.stop(id).catch(() => {})))
+    const stop = async ({ id }: Replica): Promise<void> => await node.stop(id).catch(() => {})
+    // A submission in progress can take long, and must not delay the others.
+    const known = this.all
+    await Promise.all([this.leave(), ...known.map(stop)])
+    await Promise.all(this.all.filter((replica) => !known.includes(replica)).map(stop))
   }
 
   /** Starts a replica if one is missing, and drains those that are surplus. */
   keepUp(): void {
     const { setup, wanted: desiredCount } = this.#options
     const { generation, failure, replicas, job, budgetMicroPerHour } = setup()
-    if (this.#detached.signal.aborted || this.#isGivingUp || failure !== undefined) return
+    if (this.#detached.signal.aborted || this.#isResuming || this.#isGivingUp || failure !== undefined) return
     for (const replica of this.all)
       if (this.#violatesPrivacy(replica) || evadesBudget(setup(), replica.billing)) void replica.leave()
     const wanted = desiredCount()

@@ -8,7 +8,8 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { errorBody, refuse } from '../../base/api-errors.ts'
+import { settleWithin } from '../../../core/waiting.ts'
+import { errorBody, type Refusal, refuse } from '../../base/api-errors.ts'
 import { routeServiceRequest, NOT_FOR_GUESTS } from './ask.ts'
 import { BodyMemoryBudget } from './body-room.ts'
 import { type Callers, type ListenerKind, findCaller } from './callers.ts'
@@ -16,6 +17,15 @@ import type { ServiceMetrics } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
 import { contextLengthOf, namesOf, type Served, servicesFor, normalizeUrl, unknownService } from './target.ts'
 import { CorsPolicy } from './web-pages.ts'
+
+const STOPPING: Refusal = {
+  status: 503,
+  code: 'service_stopping',
+  message: 'the service or its node is stopping or restarting; try again later',
+  retryAfterMs: 5_000
+}
+/** How long a closing gateway waits for its clients to receive that error. */
+const CLOSE_MS = 1_000
 
 /** The caller of an `ApiRoute`. */
 export interface RouteCaller {
@@ -51,6 +61,8 @@ export class Gateway {
    * accepted itself.
    */
   readonly #accepted = new Set<Duplex>()
+  readonly #requests = new Map<ServerResponse, AbortController>()
+  #isClosing = false
 
   constructor(options: GatewayOptions) {
     this.#options = options
@@ -99,9 +111,19 @@ export class Gateway {
     this.#servers.node.emit('connection', connection)
   }
 
+  /** Answers all running and waiting requests with an error. */
   async close(): Promise<void> {
+    this.#isClosing = true
+    await settleWithin(CLOSE_MS, this.#refuseRequests())
     for (const connection of this.#accepted) connection.destroy()
     await Promise.all(Object.values(this.#servers).map(closeServer))
+  }
+
+  async #refuseRequests(): Promise<void> {
+    for (const controller of this.#requests.values()) controller.abort(STOPPING)
+    await Promise.allSettled(Array.from(this.#requests.keys(), async (res) => await once(res, 'close')))
+    // Destroying a connection to another node would drop the bytes that are not sent yet.
+    await Promise.allSettled(Array.from(this.#accepted, async (connection) => await once(connection.end(), 'close')))
   }
 
   #createServer(listener: ListenerKind): Server {
@@ -118,8 +140,11 @@ export class Gateway {
   async #handleRequest(listener: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
     this.#cors.setHeaders(req, res)
     if (this.#cors.answer(req, res)) return
+    if (this.#isClosing) return refuse(res, STOPPING)
     const controller = new AbortController()
+    this.#requests.set(res, controller)
     res.on('close', () => {
+      this.#requests.delete(res)
       // Do not abort after a complete response, so that the connection to the replica can be reused.
       if (!res.writableFinished) controller.abort()
     })
