@@ -5231,6 +5231,66 @@ export interface Operations {
       isComplete: boolean
     }
   }
+  /** List the services in the deputy's report */
+  'GET /v1/deputy/services': {
+    answer: {
+      /** absent if the user has none */
+      deputy?:
+        | {
+            host: {
+              peer: string
+              name: string
+            }
+            /** when the user chose this host */
+            since: number
+            /** `silent` and `refused` describe the host; the report is then that of `seenAt` */
+            state: 'running' | 'idle' | 'silent' | 'refused'
+            /** what the host said, or why it cannot be reached */
+            why?: string | undefined
+            /** when the host last responded */
+            seenAt: number
+            /** whether the host may get the user's bucket keys, hub token and registry logins, for work that needs them */
+            logins?:
+              | {
+                  bucket?: boolean | undefined
+                  hub?: boolean | undefined
+                  registry?: boolean | undefined
+                }
+              | undefined
+            terms?:
+              | {
+                  /** the memory that a deputy may use */
+                  memoryMib: number
+                  /** the disk space for its uploads, results and backups */
+                  quotaBytes: number
+                  /** the host's setting `dataHosts`, as it applies to this user */
+                  dataHosts?: Array<string> | undefined
+                }
+              | undefined
+            usedBytes?: number | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline' | 'service'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
+              | undefined
+            /** about results that will be deleted soon, and work that was lost */
+            warnings: Array<string>
+          }
+        | undefined
+      /** its services, newest first */
+      rows: Array<ServiceState>
+      /** false if its report lacks rows that may match */
+      isComplete: boolean
+    }
+  }
   /** Ask which machines would run a deputy */
   'GET /v1/deputy/hosts': {
     query?: { host?: string | undefined; waitMs?: number | undefined }

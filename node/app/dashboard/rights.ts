@@ -20,6 +20,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/provider/end',
   'POST /v1/drain',
   'GET /v1/deputy/jobs',
+  'GET /v1/deputy/services',
   'GET /v1/jobs',
   'GET /v1/jobs/:job',
   'GET /v1/jobs/:job/submission',

@@ -24,7 +24,7 @@ export async function attach(
 }
 
 /** @throws NodeAnswerError if the node refuses; NodeUnreachableError if no node is running */
-export async function upgrade(socketPath: string, path: string): Promise<Attached> {
+export async function upgrade(socketPath: string, path: string, timeoutMs?: number): Promise<Attached> {
   const { promise, resolve, reject } = Promise.withResolvers<Attached>()
   const headers = { connection: 'Upgrade', upgrade: ATTACH_PROTOCOL, ...tokenHeaders(socketPath) }
   const upgradeRequest = request({ socketPath, path, headers, agent: false })
@@ -47,5 +47,6 @@ export async function upgrade(socketPath: string, path: string): Promise<Attache
     resolve({ socket, provider: decodeURIComponent(String(response.headers[PROVIDER_HEADER] ?? '')) })
   })
   upgradeRequest.end()
-  return await promise
+  const deadline = timeoutMs === undefined ? undefined : setTimeout(() => upgradeRequest.destroy(), timeoutMs)
+  return await promise.finally(() => clearTimeout(deadline))
 }

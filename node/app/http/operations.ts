@@ -53,7 +53,7 @@ import { MachineSchema, MachinesSchema, QueueSchema } from '../../jobs/machine-s
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import { HostedDeputiesSchema, RemovedDeputiesSchema } from '../../deputies/host/schema.ts'
 import * as deputy from '../../deputies/own/schema.ts'
-import { DeputyRowsSchema, ObstacleSchema } from '../schema/deputy.ts'
+import { DeputyRowsSchema, DeputyServicesSchema, ObstacleSchema } from '../schema/deputy.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -361,6 +361,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'PUT /v1/deputy/logins': ["Say which kinds of login the deputy's host may get", deputy.OwnDeputySchema],
     'GET /v1/deputy/jobs': ["List the jobs and workloads in the deputy's report", DeputyRowsSchema],
+    'GET /v1/deputy/services': ["List the services in the deputy's report", DeputyServicesSchema],
     'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema],
     'POST /v1/deputy/check': ['Ask whether jobs may go to the deputy', ObstacleSchema]
   },

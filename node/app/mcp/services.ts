@@ -1,8 +1,7 @@
 /** The `swarm mcp` tool that serves a model, and service status text for agents. */
 import * as z from 'zod'
 import { paidUnits } from '../../jobs/prices/units.ts'
-import type { ServiceView } from '../../workloads/serving/setup.ts'
-import { responseJson, type ApiClient } from '../http/client.ts'
+import { responseJson } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { dateTime } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
@@ -13,13 +12,16 @@ import { serviceActivityText } from '../format/service.ts'
 import { changesOfJobs } from '../job-text/package-changes.ts'
 import { CostShape, MachineShape, microOf } from './jobs.ts'
 import { nameText, quoted } from './program-output.ts'
-import type { Session } from './session.ts'
+import { openPlaces, type Session } from './session.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { omitUndefined } from '../../core/given.ts'
-import { costText } from '../format/cost.ts'
+import { costText, spentText } from '../format/cost.ts'
 import { priceLines } from '../job-text/prices.ts'
+import { internalError } from '../command/errors.ts'
+import { HERE } from '../remote/commands.ts'
+import type { PlacedService, ServicePlaces } from '../remote/services/places.ts'
 
 export const ServeShape = z.object({
   model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
@@ -40,10 +42,12 @@ export async function serve(session: Session, input: z.output<typeof ServeShape>
   const { env, output } = invocation
   const request = readService(flags, [model], env, await fetchModelMetadata([model], place.config, env, flags))
   const client = await session.client()
-  // A service that has failed or scaled to zero (`resting`) may be replaced.
-  const existing = (await servicesOf(client)).services.find((service) => service.name === request.name)
-  if (existing !== undefined && existing.state !== 'resting' && existing.state !== 'failed')
-    return `a service named ${request.name} already exists:\n${await serviceText(client, request.name)}`
+  await using places = await openPlaces(session)
+  // A service of this machine that has failed or scaled to zero (`resting`) may be replaced.
+  const existing = places.list.services.find((service) => service.name === request.name)
+  const isElsewhere = places.of(request.name).some((on) => on !== HERE)
+  if (isElsewhere || (existing !== undefined && existing.state !== 'resting' && existing.state !== 'failed'))
+    return `a service named ${request.name} already exists:\n${await serviceText(places, request.name)}`
   await waitForProviders(client, place, output.err)
   // A model needs no warning about strangers, but the call also compares the job's rule with SWARM_ONLY.
   await findExposure(client, [{ job: request.job, variables: [] }])
@@ -57,32 +61,54 @@ export async function serve(session: Session, input: z.output<typeof ServeShape>
     await withHubNotices(client, body.job, (text) => output.err.line(text), send)
     return { name: request.name }
   })
-  return await serviceText(client, request.name)
+  return await serviceText(places, request.name)
 }
 
-export async function servicesOf(
-  client: ApiClient
-): Promise<{ address: string; key: string; services: ServiceView[] }> {
-  const { address, key, services } = await responseJson(client.services.$get())
-  return { address, key, services: services as ServiceView[] }
+/** The service in the first of its places that responds. */
+export async function findService(places: ServicePlaces, name: string): Promise<PlacedService | undefined> {
+  const { services, failed } = await places.services(places.meant(name))
+  const view = services.find((service) => service.name === name && service.seenAt === undefined)
+  if (view === undefined && failed[0] !== undefined) throw failed[0].error
+  return view
 }
 
-export function serviceLine(view: ServiceView): string {
+export async function serviceLines(places: ServicePlaces): Promise<string[]> {
+  const { services, failed } = await places.services(places.all)
+  return [
+    ...services.map((view) => serviceLine(places, view)),
+    ...failed.map((failure) => `services may be missing: ${nameText(places.problemText(failure))}`)
+  ]
+}
+
+/** @throws CliError if a place has not confirmed */
+export async function stopService(places: ServicePlaces, name: string): Promise<string> {
+  const { answered, failed } = await places.stop(name, places.of(name))
+  if (failed.length > 0) {
+    const problems = failed.map((failure) => nameText(places.problemText(failure))).join('; ')
+    throw internalError('ERR_HOST_UNCONFIRMED', `service ${name} may still run: ${problems}`, 'call stop again later')
+  }
+  const cost = answered.flatMap(({ value }) => value.cost ?? [])
+  return `service ${name} is stopped${cost.length === 0 ? '' : `; it has cost about ${spentText({ cost })}`}`
+}
+
+export function serviceLine(places: ServicePlaces, view: PlacedService): string {
   const { name, state, endsAt, budget } = view
+  const where = view.on === undefined ? '' : ` on ${nameText(places.whereText(view))}`
   const activity = serviceActivityText(view, Date.now())
   const endText = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
   const cost =
     budget === undefined ? '' : `; costs ${formatAmount(budget.mostMicroPerHour, budget.currency)} per hour at most`
   const spent = view.cost === undefined ? '' : `; cost: ${costText(view)}`
-  return `service ${name} is ${state}${activity === '' ? '' : `: ${nameText(activity)}`}${endText}${cost}${spent}`
+  return `service ${name}${where} is ${state}${activity === '' ? '' : `: ${nameText(activity)}`}${endText}${cost}${spent}`
 }
 
-export async function serviceText(client: ApiClient, name: string): Promise<string> {
-  const { address, key, services } = await servicesOf(client)
-  const view = services.find((service) => service.name === name)
+export async function serviceText(places: ServicePlaces, name: string): Promise<string> {
+  const view = await findService(places, name)
   if (view === undefined) return `there is no service ${name}`
-  const head = [serviceLine(view), ...priceLines(view)].join('\n')
+  const head = [serviceLine(places, view), ...priceLines(view)].join('\n')
   if (view.state !== 'ready') return `${head}\nnext: wait for ${name}; logs shows its output`
+  const { address, key } = await responseJson(places.client.services.$get())
+  const client = await places.connect(view.on ?? HERE)
   return [
     head,
     ...quoted('warning: differences from the project', await changesOfJobs(client, view.replicas)),

@@ -5,13 +5,14 @@ import type { ApiClient } from '../http/client.ts'
 import { ensureNode } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
 import { findNode, type NodeLocation } from '../connection/connect.ts'
+import { ServicePlaces } from '../remote/services/places.ts'
 import { costsOf } from './costs.ts'
 import { ResponsePager } from './long-answers.ts'
 import { Spending } from './spending.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 
 export interface Session {
-  invocation: Invocation<unknown>
+  invocation: Invocation<object>
   /** The node's data directory, API socket and configuration. */
   place: NodeLocation
   /** Returns a client, and first starts a requester-only node if none is running. */
@@ -40,6 +41,10 @@ export async function openSession(
     costOf: costsOf(client)
   })
   return { invocation, place, client, spending, answers: new ResponsePager() }
+}
+
+export async function openPlaces({ invocation, place, client }: Session): Promise<ServicePlaces> {
+  return await ServicePlaces.open({ invocation, node: place, client: await client() })
 }
 
 /** Polls `isDone` until it returns true, `forMs` has passed, or the agent cancels the call. */

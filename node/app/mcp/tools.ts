@@ -4,19 +4,20 @@ import * as z from 'zod'
 import type { JobView } from '../../jobs/job.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
-import { spentText } from '../format/cost.ts'
+import type { ServicePlaces } from '../remote/services/places.ts'
+import { HERE } from '../remote/commands.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { count, priceText } from '../format/units.ts'
 import { readNeeds } from '../submit/job/needs.ts'
 import { refusalLines, searchLine } from '../job-text/refusals.ts'
-import { resolveJob } from '../connection/resolve-job.ts'
+import { isJobId, resolveJob } from '../connection/resolve-job.ts'
 import { fileListText, fileText } from './files.ts'
 import { jobLine, jobText, logText } from './job-text.ts'
 import { MachineShape, run, RunShape, viewOf } from './jobs.ts'
 import { nameText, quoted } from './program-output.ts'
 import { flagsToToolArguments, labelOf } from './tool-words.ts'
-import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './services.ts'
-import { pollUntil, type Session } from './session.ts'
+import { findService, serve, serviceLine, serviceLines, ServeShape, serviceText, stopService } from './services.ts'
+import { openPlaces, pollUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { hasProtoKey, PROTO_KEY_PROBLEM } from '../../core/text/schema-fields.ts'
@@ -56,15 +57,16 @@ const TOOLS = {
       'Lists running jobs and services with their IDs, and the remaining budget for agents. Call it first, and after a restart.',
     shape: z.object({}),
     isReadOnly: true,
-    async call({ client: connect, spending }) {
-      const client = await connect()
+    async call(session) {
+      const { spending } = session
+      await using places = await openPlaces(session)
+      const { client } = places
       const { network, connectedPeers } = await responseJson(client.status.$get())
       const active = await responseJson(client.jobs.$get({ query: { state: 'active', limit: String(MAX_LISTED) } }))
       const latest = await responseJson(client.jobs.$get({ query: { limit: '5' } }))
       const ended = latest.jobs.filter(({ phase }) => phase === 'ended')
-      const { services } = await servicesOf(client)
       const remainingMicro = await spending.leftMicro()
-      const running = [...services.map(serviceLine), ...active.jobs.map(jobLine)]
+      const running = [...(await serviceLines(places)), ...active.jobs.map(jobLine)]
       return [
         `connected to ${count(connectedPeers, 'machine')} in the network ${nameText(network)}`,
         `agents may still spend ${priceText(remainingMicro, spending.currency)} of ${formatAmount(spending.limitMicro, spending.currency)} in 24 hours; free machines can always be used`,
@@ -122,17 +124,17 @@ const TOOLS = {
       seconds: z.number().min(0).default(30).describe(`timeout in seconds, up to ${MAX_WAIT_SECONDS}`)
     }),
     isReadOnly: true,
-    async call({ client: connect }, { id, seconds }, signal, reportProgress) {
-      const client = await connect()
+    async call(session, { id, seconds }, signal, reportProgress) {
+      const client = await session.client()
       const timeoutMs = Math.min(seconds, MAX_WAIT_SECONDS) * 1000
-      const service = await findServiceName(client, id)
-      if (service !== undefined) {
+      await using places = await placesOfService(session, id)
+      if (places !== undefined) {
         await pollUntil(timeoutMs, signal, async () => {
-          const view = (await servicesOf(client)).services.find(({ name }) => name === service)
-          if (view !== undefined) reportProgress(serviceLine(view))
+          const view = await findService(places, id)
+          if (view !== undefined) reportProgress(serviceLine(places, view))
           return view === undefined || ['ready', 'failed', 'resting'].includes(view.state)
         })
-        return await serviceText(client, service)
+        return await serviceText(places, id)
       }
       const job = await findJobId(client, id)
       const hasEnded = async (): Promise<boolean> => {
@@ -154,11 +156,11 @@ const TOOLS = {
       before: z.number().int().min(2).optional().describe('a line number, to get the lines before it')
     }),
     isReadOnly: true,
-    async call({ client: connect }, { id, lines, before }) {
-      const client = await connect()
-      const service = await findServiceName(client, id)
+    async call(session, { id, lines, before }) {
+      await using places = await placesOfService(session, id)
+      const client = await (places?.connect((await findService(places, id))?.on ?? HERE) ?? session.client())
       const view =
-        service === undefined ? await viewOf(client, await findJobId(client, id)) : await newestJob(client, service)
+        places === undefined ? await viewOf(client, await findJobId(client, id)) : await newestJob(client, id)
       if (view === undefined) return `${id} has no log yet; next: wait for ${id}`
       return await logText(client, view, lines, before)
     }
@@ -181,13 +183,10 @@ const TOOLS = {
     description: 'Stops a job or a service. The files that a job has written so far are downloaded.',
     shape: z.object({ id: Id }),
     isReadOnly: false,
-    async call({ client: connect }, { id }, signal) {
-      const client = await connect()
-      const service = (await servicesOf(client)).services.find(({ name }) => name === id)
-      if (service !== undefined) {
-        await responseJson(client.services[':service'].$delete({ param: { service: id } }))
-        return `service ${id} is stopped${service.cost === undefined ? '' : `; it has cost about ${spentText(service)}`}`
-      }
+    async call(session, { id }, signal) {
+      await using places = await placesOfService(session, id)
+      if (places !== undefined) return await stopService(places, id)
+      const client = await session.client()
       const job = await findJobId(client, id)
       const { unreachableSinceAt } = await responseJson(client.jobs[':job'].stop.$post({ param: { job } }))
       if (unreachableSinceAt !== undefined)
@@ -257,8 +256,10 @@ async function findJobId(client: ApiClient, id: string): Promise<string> {
   }
 }
 
-async function findServiceName(client: ApiClient, id: string): Promise<string | undefined> {
-  return (await servicesOf(client)).services.find(({ name }) => name === id)?.name
+/** Undefined if no service has this name. A job's ID does not wait for a deputy's host. */
+async function placesOfService(session: Session, id: string): Promise<ServicePlaces | undefined> {
+  const places = isJobId(id) ? undefined : await openPlaces(session)
+  return places?.names.includes(id) === true ? places : undefined
 }
 
 async function newestJob(client: ApiClient, name: string): Promise<JobView | undefined> {

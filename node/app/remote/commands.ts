@@ -3,6 +3,8 @@ import { UsageError } from '../command/errors.ts'
 
 /** The value of `--on` for the user's deputy. No ssh host begins with `@`. */
 export const DEPUTY = '@deputy'
+/** The value of `--on` for this machine's node, if another place has work of the same name. */
+export const HERE = '@here'
 
 const REMOTE_COMMANDS =
   'run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|serve(?! (?:join|leave|schema)\\b)|job (?:list|show|logs|wait|result|apply|stop|again|extend|replace|exec|debug)'
@@ -43,7 +45,7 @@ const MANAGING_MACHINE = /(?<=\b(?:without|needs|are copied to) )this machine\b|
 /** Rewrites a message, and the commands that it suggests, to refer to the remote host. */
 export function withHost(message: string, host: string): string {
   return message
-    .replaceAll(new RegExp(`\\bswarm (?=(?:${REMOTE_COMMANDS})\\b)`, 'g'), `swarm --on ${host} `)
+    .replaceAll(new RegExp(`\\bswarm (?=(?:${REMOTE_COMMANDS})\\b)(?!serve [^\`;]*--on )`, 'g'), `swarm --on ${host} `)
     .replaceAll(NODE_COMMANDS, `\`ssh ${host} $1\``)
     .replaceAll(MANAGING_MACHINE, host)
 }

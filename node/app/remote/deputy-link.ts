@@ -15,9 +15,9 @@ const MAX_GREETING_CHARS = 4096
  * @param socket of this machine's node
  * @throws NodeAnswerError or DeputyError if the host refuses, or cannot be reached
  */
-export async function openDeputyLink(socket: string, hostName: string): Promise<HostLink> {
+export async function openDeputyLink(socket: string, hostName: string, dialTimeoutMs?: number): Promise<HostLink> {
   const host = plain(hostName)
-  const { socket: connection } = await upgrade(socket, DEPUTY_SESSION_PATH)
+  const { socket: connection } = await upgrade(socket, DEPUTY_SESSION_PATH, dialTimeoutMs)
   connection.on('error', () => {})
   const deadline = setTimeout(() => connection.destroy(), GREETING_TIMEOUT_MS)
   try {

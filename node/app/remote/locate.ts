@@ -29,7 +29,7 @@ type ReadSection = <Name extends SectionName>(
   query: Record<string, string>
 ) => Promise<Section<RowOf<Name>>>
 
-const SECTIONS = { map: 'maps', study: 'studies', pipeline: 'steps' } as const
+const SECTIONS = { service: 'services', map: 'maps', study: 'studies', pipeline: 'steps' } as const
 const ID_PREFIX = /^j-[0-9a-f]{2,16}$/
 const MAX_NAME_CHARS = 64
 /** Enough to see past the dry runs of a name. */
@@ -116,7 +116,7 @@ async function findAtDeputy(
       const section = await read('jobs', jobQuery(text))
       found.push(...matchingJobs(section.rows, text))
       noteGap(section, section.rows.at(-1)?.submittedAt)
-    } else if (kind !== 'service' && !isJobId(text)) {
+    } else if (!isJobId(text)) {
       const section = await read(SECTIONS[kind], {})
       found.push(...matchingWorkloads(kind, section.rows, text))
       noteGap(section, section.rows.at(-1)?.openedAt)

@@ -47,7 +47,8 @@ export async function serveProxy(
   const admission = isDeputy ? new DeputyAdmission(link, local, invocation) : undefined
   const proxy = new HostProxy({ link, rules, admission, results, note })
   const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const removeFolder = (): void => rmSync(folder, { recursive: true, force: true })
+  process.once('exit', removeFolder)
   const server = createServer((request, response) => void proxy.serve(request, response))
   server.on('upgrade', (request, socket) => void proxy.attach(request, socket))
   const socket = join(folder, 'api.sock')
@@ -58,6 +59,8 @@ export async function serveProxy(
     results,
     async [Symbol.asyncDispose]() {
       server.close().closeAllConnections()
+      process.off('exit', removeFolder)
+      removeFolder()
       // If the cleanup fails, the next command retries it.
       await Promise.race([link.call('DELETE', '/snapshots').catch(() => {}), delay(CLEANUP_WAIT_MS, 0, { ref: false })])
     }

@@ -15,6 +15,11 @@ export const DeputyRowsSchema = z.object({
 })
 export type DeputyRowsJson = Omit<z.infer<typeof DeputyRowsSchema>, 'rows'> & { rows: Row[] }
 
+export const DeputyServicesSchema = DeputyRowsSchema.extend({
+  rows: z.array(ROW_SCHEMAS.services).describe('its services, newest first')
+})
+export type DeputyServicesJson = z.infer<typeof DeputyServicesSchema>
+
 export const HandoverSchema = z.object({
   jobs: z.array(
     z.object({

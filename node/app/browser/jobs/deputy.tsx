@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { newestRowFirst, type Row } from '../../../workloads/list/page.ts'
 import { type DeputyMark, listNotes, markOf } from '../../format/place.ts'
-import type { DeputyRowsJson } from '../../schema/deputy.ts'
+import type { DeputyRowsJson, DeputyServicesJson } from '../../schema/deputy.ts'
 import { useLive } from '../api.tsx'
 import { UntrustedText } from '../parts/layout.tsx'
 
@@ -20,6 +20,10 @@ export function useDeputyRows(filter: Record<string, string> | undefined): Deput
   return useLive<DeputyRowsJson>(path, POLL_INTERVAL_MS).data ?? { rows: [], isComplete: true }
 }
 
+export function useDeputyServices(): DeputyServicesJson {
+  return useLive<DeputyServicesJson>('deputy/services', POLL_INTERVAL_MS).data ?? { rows: [], isComplete: true }
+}
+
 /** @param hasOlder whether this node has older rows, between which the deputy's would belong */
 export function mergeRows(own: readonly Row[], { deputy, rows }: DeputyRowsJson, hasOlder = false): PlacedRow[] {
   if (deputy === undefined) return [...own]
@@ -28,7 +32,7 @@ export function mergeRows(own: readonly Row[], { deputy, rows }: DeputyRowsJson,
 }
 
 /** Says if the deputy's rows are old or incomplete, and which results it will delete. */
-export function DeputyNotes({ of: { deputy, isComplete } }: { of: DeputyRowsJson }): JSX.Element | null {
+export function DeputyNotes({ of: { deputy, isComplete } }: { of: Omit<DeputyRowsJson, 'rows'> }): JSX.Element | null {
   const notes = deputy === undefined ? [] : listNotes(deputy, isComplete)
   if (notes.length === 0) return null
   return (

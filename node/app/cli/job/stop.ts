@@ -56,7 +56,7 @@ export async function stopJobs(invocation: Invocation<StopFlags>): Promise<numbe
 async function stopNamedJobs(context: StopContext): Promise<object> {
   const { client, args, failures } = context
   const ids = new Set<string>()
-  for (const word of args) ids.add(await resolveJob(client, word, context.output.err))
+  for (const word of args) ids.add(await resolveJobToStop(context, word))
   const found = await mapConcurrently(context, [...ids], (job) => fetchJob(client, job))
   await stopQueued(client, found)
   const jobs = await mapConcurrently(context, found, (view) => stopJob(context, view))
@@ -70,6 +70,15 @@ async function stopNamedJobs(context: StopContext): Promise<object> {
     ...(args.length === 1 ? jobs[0] : { jobs }),
     ...(isByName && { stillActive: others.map(({ job }) => job) })
   }
+}
+
+/** A service has no job here if it runs on a host, or has scaled to zero. */
+async function resolveJobToStop({ client, flags, output }: StopContext, word: string): Promise<string> {
+  return await resolveJob(client, word, output.err).catch(async (error: unknown) => {
+    const workloads = error instanceof UsageError ? await listWorkloads(client) : []
+    const service = workloads.find(({ kind, name }) => kind === 'service' && name === word)
+    throw service === undefined ? error : notAJobError(service, nodeSelectionFlags(flags))
+  })
 }
 
 function printStillActive({ flags, output: { err } }: StopContext, others: readonly JobView[]): void {

@@ -17,9 +17,13 @@ export interface Workload {
 /** Lists the workloads of all kinds. In the API, pipelines are called `steps`. */
 export async function listWorkloads(client: ApiClient): Promise<Workload[]> {
   const lists = await Promise.all([
-    responseJson(client.services.$get()).then(({ services }) =>
-      services.map((workload) => workloadOf('service', workload, workload.replicas))
-    ),
+    responseJson(client.services.$get()).then(({ services, joined }) => [
+      ...services.map((workload) => workloadOf('service', workload, workload.replicas)),
+      // A deputy lists its services itself.
+      ...joined
+        .filter(({ places }) => places?.every((on) => !on.startsWith('@')))
+        .map(({ name }) => workloadOf('service', { name, state: '' }, []))
+    ]),
     responseJson(client.maps.$get()).then(({ maps }) =>
       maps.map((workload) => workloadOf('map', workload, workload.workers))
     ),

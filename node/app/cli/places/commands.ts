@@ -2,9 +2,6 @@
 import type { Invocation } from '../../command/command.ts'
 import type { WorkKind } from '../../remote/locate.ts'
 
-/** The value of `--on` for this machine's node, if the deputy has later work of the same name. */
-export const HERE = '@here'
-
 export type NamingInvocation = Invocation<{ resume?: string; all?: true; undo?: true; noDeputy?: true; quiet?: true }>
 
 export interface Naming {

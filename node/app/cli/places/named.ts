@@ -1,10 +1,9 @@
 /** Says which work a name means, and how a command reaches the other. */
 import { plain, shellWord } from '../../format/text.ts'
-import { DEPUTY } from '../../remote/commands.ts'
+import { DEPUTY, HERE } from '../../remote/commands.ts'
 import type { DeputyWork } from '../../remote/deputy-work.ts'
 import { type Named, printMeaning } from '../../remote/locate.ts'
 import type { Sink } from '../../terminal/output.ts'
-import { HERE } from './commands.ts'
 
 export function printChoice(err: Sink, deputy: DeputyWork, command: string, named: Named): void {
   const { name, here, atDeputy, place } = named

@@ -5,7 +5,7 @@ import { collectRepeated } from '../../submit/job/flags.ts'
 import { addServeFlags } from '../../engines/flags.ts'
 
 const SERVICE_ARGUMENT = new Argument('<service>', 'name of a service')
-const LOCAL_COMMANDS = ['join', 'leave', 'schema']
+const LOCAL_COMMANDS = ['join', 'schema']
 const loadManage = () => import('./manage.ts')
 const loadShare = () => import('./share.ts')
 
@@ -52,7 +52,7 @@ export function addServeCommands(program: Command): void {
 
 function addHostFlag(parent: Command): void {
   for (const command of parent.commands.filter((each) => !LOCAL_COMMANDS.includes(each.name()))) {
-    command.option('--on <HOST>', 'where the service runs: @deputy or an SSH host')
+    command.option('--on <HOST>', 'where the service runs: @deputy, an SSH host or @here')
     addHostFlag(command)
   }
 }

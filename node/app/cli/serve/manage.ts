@@ -1,16 +1,11 @@
-/**
- * `swarm serve list`, `show`, `scale`, `stop` and `schema`. `requestCommand` builds a command from one API request, and
- * its `telling` callback prints the response as text.
- */
+/** `swarm serve list`, `show`, `scale`, `stop` and `schema`. */
 import { responseJson } from '../../http/client.ts'
-import type { JoinedView } from '../../../workloads/serving/joined.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Invocation } from '../../command/command.ts'
-import { requestCommand, connect } from '../../connection/connect.ts'
 import { fieldList, printTable, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { ago, dateTime, priceText } from '../../format/units.ts'
-import { printJson, warn } from '../../terminal/output.ts'
+import { ago, dateTime, listed, priceText } from '../../format/units.ts'
+import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
 import {
   batchText,
@@ -26,11 +21,23 @@ import { splitLines } from '../../format/split.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import { costColumn, costFields, spentText } from '../../format/cost.ts'
 import { priceField, priceLines } from '../../job-text/prices.ts'
+import { HERE } from '../../remote/commands.ts'
+import type { PlacedService } from '../../remote/services/places.ts'
+import { assertAnswered, assertConfirmed, openPlaces, type PlaceFlags, reportUnreachable } from './places.ts'
 
-export const listServices = requestCommand((client) => client.services.$get()).telling((list, output) => {
-  const services = list.services as ServiceView[]
+export async function listServices(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output } = invocation
+  await using places = await openPlaces(invocation)
+  const { list } = places
+  const { services, failed } = await places.services(flags.on === undefined ? places.all : [flags.on])
+  const unreachable = reportUnreachable(output.err, places, failed)
+  if (output.json) return printJson(output, { ...list, services, ...unreachable })
   const [first] = services
-  const joined = list.joined as JoinedView[]
+  // The user's own services are named here only if their places have not listed them.
+  const joined = list.joined.filter((view) =>
+    view.places === undefined ? true : flags.on === undefined && !services.some(({ name }) => name === view.name)
+  )
+  const whereColumn = { head: 'WHERE', cell: (view: PlacedService) => places.whereText(view) }
   const { batches = [], damaged = [] } = list
   for (const { message } of damaged) warn(output.err, plain(message))
   if (first === undefined && joined.length + batches.length === 0)
@@ -38,6 +45,7 @@ export const listServices = requestCommand((client) => client.services.$get()).t
   if (services.length > 0)
     printTable(output.out, services, [
       { head: 'SERVICE', least: 8, cell: ({ name }) => plain(name) },
+      ...(services.some(({ on }) => on !== undefined) ? [whereColumn] : []),
       { head: 'STATE', cell: ({ state }) => state },
       {
         head: 'REPLICAS',
@@ -55,37 +63,54 @@ export const listServices = requestCommand((client) => client.services.$get()).t
       { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) },
       { head: 'NOW', wraps: true, cell: (view) => serviceActivityText(view, Date.now()) }
     ])
-  for (const { name, peer, models } of joined)
-    output.out.line(`${plain(name)}, from node …${peer.slice(-8)}: ${models.map(plain).join(', ')}`)
+  for (const { name, peer, models, places: own } of joined)
+    output.out.line(
+      own === undefined
+        ? `${plain(name)}, from node …${peer.slice(-8)}: ${models.map(plain).join(', ')}`
+        : `${plain(name)} was not found on ${listed(own.map((on) => places.label(on)))}`
+    )
   for (const batch of batches) output.out.line(`batch ${batchText(batch)}`)
   if (first !== undefined) return printAddress(output.err, list, first)
   output.err.line(`  export OPENAI_BASE_URL=${list.address} OPENAI_API_KEY=${list.key}`)
-})
-
-export async function scaleService(invocation: Invocation<object>): Promise<void> {
-  const { output, args } = invocation
-  const json = { replicas: readReplicas('<replicas>', args[1] ?? '', 0) }
-  const client = await connect(invocation)
-  const view = await responseJson(client.services[':service'].$patch({ param: { service: args[0] ?? '' }, json }))
-  if (output.json) return printJson(output, view)
-  if (json.replicas === 0) {
-    output.err.line(`${plain(view.name)} is scaled to zero: its replicas stop after finishing their current requests`)
-    return output.err.line(`  swarm serve scale ${view.name} 1    scale it back up; its address and keys stay the same`)
-  }
-  if (view.changedData !== undefined) warn(output.err, plain(view.note))
-  output.err.line(`${plain(view.name)} will have ${replicasText(json.replicas)}; see swarm serve show ${view.name}`)
 }
 
-export async function stopService(invocation: Invocation<object>): Promise<void> {
-  const { output, args } = invocation
+export async function scaleService(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output, args } = invocation
   const param = { service: args[0] ?? '' }
-  const client = await connect(invocation)
-  // Fetch the cost first, since the node deletes it with the service. A failure here must not prevent the stop.
-  const { cost } = await responseJson(client.services[':service'].$get({ param })).catch(() => ({ cost: undefined }))
-  const stopped = await responseJson(client.services[':service'].$delete({ param }))
-  if (output.json) return printJson(output, { ...stopped, cost })
-  output.err.line(`${plain(param.service)} is stopped; its replicas are shutting down`)
-  if (cost !== undefined) output.err.line(`it has cost about ${spentText({ cost })}`)
+  const json = { replicas: readReplicas('<replicas>', args[1] ?? '', 0) }
+  await using places = await openPlaces(invocation)
+  const [on] = places.meant(param.service, flags.on)
+  const view = await places.ask(on, (client) => responseJson(client.services[':service'].$patch({ param, json })))
+  if (output.json) return printJson(output, places.placed(on, view))
+  const isPlaceNamed = on !== HERE || places.of(view.name).length > 1
+  const name = plain(view.name) + (isPlaceNamed ? ` on ${places.label(on)}` : '')
+  if (json.replicas === 0) {
+    const scale = `swarm serve scale ${view.name} 1${isPlaceNamed ? ` --on ${on}` : ''}`
+    output.err.line(`${name} is scaled to zero: its replicas stop after finishing their current requests`)
+    return output.err.line(`  ${scale}    scale it back up; its address and keys stay the same`)
+  }
+  if (view.changedData !== undefined) warn(output.err, plain(view.note))
+  output.err.line(`${name} will have ${replicasText(json.replicas)}; see swarm serve show ${view.name}`)
+}
+
+export async function stopService(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output, args } = invocation
+  const [name = ''] = args
+  await using places = await openPlaces(invocation)
+  const responses = await places.stop(name, places.meant(name, flags.on))
+  const { answered, failed } = responses
+  const isPlaceNamed = places.of(name).length > 1 || answered.some(({ on }) => on !== HERE)
+  for (const { on, value } of output.json ? [] : answered) {
+    const where = isPlaceNamed ? ` on ${places.label(on)}` : ''
+    output.err.line(`${plain(name)} is stopped${where}; its replicas are shutting down`)
+    if (value.cost !== undefined) output.err.line(`it has cost about ${spentText(value)}`)
+    // Later commands ask the deputy in any case, but no SSH host without a service.
+    if (!on.startsWith('@')) output.err.line(`its keys stay there: swarm serve key list --on ${on}`)
+  }
+  assertConfirmed(places, failed, `${plain(name)} is stopped`)
+  assertAnswered(responses)
+  const cost = answered.flatMap(({ value }) => value.cost ?? [])
+  if (output.json) printJson(output, { stopped: true, ...(cost.length > 0 && { cost }) })
 }
 
 export async function showServiceSchema({ output }: Invocation<object>): Promise<void> {
@@ -93,11 +118,30 @@ export async function showServiceSchema({ output }: Invocation<object>): Promise
   output.out.line(JSON.stringify(serviceJsonSchema(), null, 2))
 }
 
-export const showService = requestCommand((client, service) =>
-  client.services[':service'].$get({ param: { service } })
-).telling((view, output) => {
+/** With `--json`, the first place's view has those of the others as `standbys`. */
+export async function showService(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output, args } = invocation
+  const param = { service: args[0] ?? '' }
+  await using places = await openPlaces(invocation)
+  const responses = await places.askEach(places.meant(param.service, flags.on), async (client, on) =>
+    places.placed(on, await responseJson(client.services[':service'].$get({ param })))
+  )
+  assertAnswered(responses)
+  const unreachable = reportUnreachable(output.err, places, responses.failed)
+  const [first, ...standbys] = responses.answered.map(({ value }) => value)
+  if (output.json) return printJson(output, { ...first, ...(standbys.length > 0 && { standbys }), ...unreachable })
+  const order = places.of(param.service)
+  const whereOf = (on: string): string => {
+    if (order.indexOf(on) > 0) return `${places.label(on)}, as a standby`
+    return on === HERE && order.length === 1 ? '' : places.label(on)
+  }
+  output.out.line(responses.answered.map(({ on, value }) => serviceText(output, value, whereOf(on))).join('\n\n'))
+}
+
+function serviceText(output: Output, view: ServiceView, where: string): string {
   const fields = fieldList(output.out, {
     service: `${plain(view.name)}, ${view.state}`,
+    where,
     note: plain(view.note),
     'last change':
       view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
@@ -132,8 +176,8 @@ export const showService = requestCommand((client, service) =>
     splits,
     keyUsageTable(output.out, view.figures ?? [])
   ]
-  output.out.line(parts.filter((part) => part !== '').join('\n\n'))
-})
+  return parts.filter((part) => part !== '').join('\n\n')
+}
 
 /** The autoscaler's target replica count, and its reason. */
 function autoscalingText({ wanted, range, reason = '' }: ServiceView): string {

@@ -40,11 +40,25 @@ import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
 import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
+import { HERE } from '../../remote/commands.ts'
+import type { ServicePlaces } from '../../remote/services/places.ts'
+import { joinOwnService } from './owner-key.ts'
+import { checkPlace, placeNotes } from './placement.ts'
+import { openPlaces } from './places.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
-export async function serve(invocation: Invocation<ServeFlags>): Promise<number> {
+export async function serve(invocation: Invocation<ServeFlags>): Promise<number | void> {
+  const { on = HERE } = invocation.flags
+  refuseMistyped(invocation.args, process.argv.includes('--'))
+  if (on === HERE) return await submit(invocation, invocation)
+  const { runOnHost } = await import('../../remote/on-host.ts')
+  return await runOnHost(on, (proxied) => submit(proxied as Invocation<ServeFlags>, invocation), invocation)
+}
+
+/** @param local like `invocation`, but it reaches this machine's node also with `--on` */
+async function submit(invocation: Invocation<ServeFlags>, local: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
-  refuseMistyped(args, process.argv.includes('--'))
+  const { on = HERE } = flags
   const node = await findNode(flags, env)
   const model = await fetchModelMetadata(args, node.config, env, flags)
   await applyFinished(invocation)
@@ -54,6 +68,9 @@ export async function serve(invocation: Invocation<ServeFlags>): Promise<number>
   })
   for (const warning of draft.warnings) warn(output.err, warning)
   const client = await ensureNode(node, invocation)
+  await using places = await openPlaces(local)
+  places.use(on, client)
+  checkPlace(places, flags.on, draft.body)
   await waitForProviders(client, node, output.err)
   const audience = await chooseAllowedProviders(client, invocation, outgoingOf(draft.body, invocation))
   const { body: describedService, project } = await settle({ client, node, ...audience })
@@ -86,7 +103,13 @@ export async function serve(invocation: Invocation<ServeFlags>): Promise<number>
     warn(output.err, `this split may include providers that are not your friends. ${RPC_RISK_WARNING}`)
   printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)
-  return await untilReady(client, output, view, flags.detach === true)
+  const order = await joinOwnService(places, on, view)
+  for (const note of placeNotes(places, on, view.name, order)) output.err.line(note)
+  const exitCode = await untilReady(places, on, output, view, flags.detach === true)
+  const [first = HERE] = order
+  if (first !== HERE && exitCode !== ExitCode.notStarted)
+    output.err.line(`${places.label(first)} keeps it up; you can close this machine`)
+  return exitCode
 }
 
 /**
@@ -119,12 +142,14 @@ async function printReplicaChanges(client: ApiClient, err: Sink, { replicas }: S
 }
 
 async function untilReady(
-  client: ApiClient,
+  places: ServicePlaces,
+  on: string,
   output: Output,
   initialView: ServiceView,
   isDetached: boolean
 ): Promise<number> {
   const { err } = output
+  const client = await places.connect(on)
   using interrupt = listenForInterrupt()
   const steps = createSteps(err, Date.now())
   let view = initialView
@@ -160,7 +185,8 @@ async function untilReady(
     downtimePrompt.close()
     steps.close()
   }
-  const { address, key } = await responseJson(client.services.$get())
+  const { address, key } = await responseJson(places.client.services.$get())
+  view = places.placed(on, view, address)
   if (output.json) printJson(output, { address, key, ...view })
   const failure = rolloutFailure(view)
   if (failure !== undefined) {

@@ -5,17 +5,20 @@ import { hostname } from 'node:os'
 import { commaList } from '../../../core/text/comma-list.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Listener } from '../../../workloads/serving/address.ts'
-import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { Invocation } from '../../command/command.ts'
-import { requestCommand, connect } from '../../connection/connect.ts'
-import { UsageError } from '../../command/errors.ts'
+import { connect } from '../../connection/connect.ts'
+import { internalError, UsageError } from '../../command/errors.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
-import { ago, count, dateTime } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { ago, count, dateTime, listed } from '../../format/units.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
+import { DEPUTY, HERE } from '../../remote/commands.ts'
+import type { PlaceFailure, ServicePlaces } from '../../remote/services/places.ts'
+import { isOwnerKey, refuseOwnerKey } from './owner-key.ts'
+import { assertAnswered, assertConfirmed, openPlaces, type PlaceFlags, reportUnreachable } from './places.ts'
 
-interface LimitFlags {
+interface LimitFlags extends PlaceFlags {
   requestsPerMinute?: string
   tokensPerDay?: string
   maxRequests?: string
@@ -31,29 +34,74 @@ function limitsOf({ requestsPerMinute, tokensPerDay, maxRequests, expires }: Lim
   }
 }
 
-export async function addKey(invocation: Invocation<LimitFlags & { service?: string[] }>): Promise<void> {
-  const { flags, args, output } = invocation
-  const client = await connect(invocation)
-  const request = { name: args[0] ?? '', services: commaList((flags.service ?? []).join(',')), ...limitsOf(flags) }
-  const created = await responseJson(client.sharing.keys.$post({ json: request }))
-  if (output.json) return printJson(output, created)
-  output.out.line(created.key)
-  const { network, address } = await responseJson(client.services.$get())
-  output.err.line(`the key for ${plain(created.name)} is shown only once`)
-  if (address === '') return output.err.line('it works once you start a service: swarm serve -- COMMAND')
-  output.err.line(
-    network === undefined
-      ? 'other machines cannot reach the services yet; expose them with: swarm serve open 8080'
-      : `  export OPENAI_BASE_URL=${urlOf(network)}/v1 OPENAI_API_KEY=${created.key}`
+/** A port and its keys belong to one node: the first place of these services, or of all. */
+function placeOfPort(places: ServicePlaces, { on }: PlaceFlags, services: readonly string[] = []): string {
+  if (on !== undefined) return on
+  const firsts = [
+    ...new Set((services.length > 0 ? services : places.names).flatMap((name) => places.of(name)[0] ?? []))
+  ]
+  if (firsts.length <= 1) return firsts[0] ?? HERE
+  throw new UsageError(
+    `the services run on ${listed(firsts.map((first) => places.label(first)))}, and each place has its own port and keys`,
+    `add ${firsts.map((first) => `--on ${first}`).join(' or ')}`
   )
 }
 
-export const listKeys = requestCommand((client) => client.sharing.keys.$get()).telling((list, output) => {
-  const keys = list.keys as KeyView[]
+/** A deputy keeps its keys and its port after its last service has stopped. */
+function placesWithKeys(places: ServicePlaces): string[] {
+  return [...new Set([...places.all, HERE, ...(places.deputy?.report === undefined ? [] : [DEPUTY])])]
+}
+
+/** A silent deputy without a service serves nobody, so it gets only a warning. */
+function inUse(
+  places: ServicePlaces,
+  { flags, output }: Invocation<PlaceFlags>,
+  failed: PlaceFailure[]
+): PlaceFailure[] {
+  const isUsed = ({ on }: PlaceFailure): boolean => on !== DEPUTY || on === flags.on || places.all.includes(on)
+  for (const failure of failed.filter((each) => !isUsed(each)))
+    warn(output.err, `${places.problemText(failure)}; if it has had a service, repeat this command later`)
+  return failed.filter(isUsed)
+}
+
+export async function addKey(invocation: Invocation<LimitFlags & { service?: string[] }>): Promise<void> {
+  const { flags, args, output } = invocation
+  const json = { name: args[0] ?? '', services: commaList((flags.service ?? []).join(',')), ...limitsOf(flags) }
+  refuseOwnerKey(json.name)
+  await using places = await openPlaces(invocation)
+  const on = placeOfPort(places, flags, json.services)
+  const created = await places.ask(on, (client) => responseJson(client.sharing.keys.$post({ json })))
+  if (output.json) return printJson(output, created)
+  output.out.line(created.key)
+  const { network, address } = await places.ask(on, (client) => responseJson(client.services.$get()))
+  const onFlag = flags.on === undefined ? '' : ` --on ${on}`
+  output.err.line(`the key for ${plain(created.name)} is shown only once`)
+  if (address === '') return output.err.line(`it works once you start a service: swarm serve${onFlag} -- COMMAND`)
+  output.err.line(
+    network === undefined
+      ? `other machines cannot reach the services yet; expose them with: swarm serve open 8080${onFlag}`
+      : `  export OPENAI_BASE_URL=${urlOf(network, hostnameOf(places, on))}/v1 OPENAI_API_KEY=${created.key}`
+  )
+}
+
+export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output } = invocation
+  await using places = await openPlaces(invocation)
+  const responses = await places.askEach(flags.on === undefined ? placesWithKeys(places) : [flags.on], (client) =>
+    responseJson(client.sharing.keys.$get())
+  )
+  assertAnswered(responses)
+  const unreachable = reportUnreachable(output.err, places, responses.failed)
+  const keys = responses.answered.flatMap(({ on, value }) =>
+    value.keys.filter(({ name }) => !isOwnerKey(name)).map((key) => ({ ...key, ...(on !== HERE && { on }) }))
+  )
+  if (output.json) return printJson(output, { keys, ...unreachable })
   if (keys.length === 0) return output.err.line('no keys yet; create one: swarm serve key add NAME')
+  const whereColumn = { head: 'WHERE', cell: (key: PlaceFlags) => places.whereText(key) }
   const now = Date.now()
   printTable(output.out, keys, [
     { head: 'NAME', least: 8, cell: ({ name }) => plain(name) },
+    ...(keys.some(({ on }) => on !== undefined) ? [whereColumn] : []),
     { head: 'KIND', leaveOut: 1, cell: ({ kind }) => kind },
     { head: 'SERVICES', least: 8, cell: ({ services }) => services.map(plain).join(', ') || 'all' },
     { head: 'REQUESTS', right: true, cell: ({ requests }) => requests },
@@ -66,21 +114,54 @@ export const listKeys = requestCommand((client) => client.sharing.keys.$get()).t
         expiresAt === Infinity ? 'always' : expiresAt <= now ? 'expired' : `until ${dateTime(expiresAt)}`
     }
   ])
-})
+}
 
-export const removeKey = requestCommand((client, name) =>
-  client.sharing.keys[':name'].$delete({ param: { name } })
-).telling((_removed, { err }, name) => err.line(`${plain(name)} can no longer use the services`))
+/** `--on` only adds a place, so that a guest never keeps access by oversight. */
+export async function removeKey(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, args, output } = invocation
+  const param = { name: args[0] ?? '' }
+  const name = plain(param.name)
+  refuseOwnerKey(param.name)
+  await using places = await openPlaces(invocation)
+  const responses = await places.askEach([...new Set([...placesWithKeys(places), flags.on ?? HERE])], (client) =>
+    responseJson(client.sharing.keys[':name'].$delete({ param }))
+  )
+  const failed = inUse(places, invocation, responses.failed)
+  if (failed.length > 0)
+    for (const { on } of responses.answered) output.err.line(`${name} is removed on ${places.label(on)}`)
+  assertConfirmed(places, failed, `${name} is removed`)
+  assertAnswered({ ...responses, failed })
+  if (output.json) return printJson(output, { removed: true })
+  output.err.line(`${name} can no longer use the services`)
+}
 
 export async function invite(invocation: Invocation<LimitFlags>): Promise<void> {
   const { flags, args, output } = invocation
   const [service = '', name = ''] = args
-  const client = await connect(invocation)
-  const created = await responseJson(client.sharing.invitations.$post({ json: { service, name, ...limitsOf(flags) } }))
-  if (output.json) return printJson(output, created)
-  output.out.line(created.invitation)
+  const json = { service, name, ...limitsOf(flags) }
+  refuseOwnerKey(name)
+  await using places = await openPlaces(invocation)
+  const responses = await places.askEach(places.meant(service, flags.on), (client) =>
+    responseJson(client.sharing.invitations.$post({ json }))
+  )
+  assertAnswered(responses)
+  const { answered, failed } = responses
+  const invitedOn = answered.map(({ on }) => on)
+  if (failed.length > 0) {
+    // The guest would never reach the missing place, and the unsent invitations would block her name.
+    await places.askEach(invitedOn, (client) => responseJson(client.sharing.keys[':name'].$delete({ param: { name } })))
+    const problem = `${plain(name)} was not invited: ${failed.map((failure) => places.problemText(failure)).join('; ')}`
+    throw internalError('ERR_HOST_UNCONFIRMED', problem, `try again, or invite to one place with --on ${invitedOn[0]}`)
+  }
+  const invitation = answered.map(({ value }) => value.invitation).join(',')
+  if (output.json) return printJson(output, { ...answered[0]?.value, invitation })
+  output.out.line(invitation)
   output.err.line(`send this to ${plain(name)}, who runs: swarm serve join INVITATION`)
   output.err.line('it works for the first node that uses it, whoever that is')
+  if (places.deputy !== undefined && flags.on === undefined && invitedOn.every((on) => on === HERE))
+    output.err.line(
+      `${plain(service)} is down while this machine sleeps; \`swarm serve --on ${DEPUTY} …\` would keep it up on ${places.label(DEPUTY)}`
+    )
 }
 
 export async function join(invocation: Invocation<{ name?: string }>): Promise<void> {
@@ -95,23 +176,44 @@ export async function join(invocation: Invocation<{ name?: string }>): Promise<v
   output.err.line(`  export OPENAI_BASE_URL=${address} OPENAI_API_KEY=${key}`)
 }
 
-export const leave = requestCommand((client, name) =>
-  client.sharing.joined[':name'].$delete({ param: { name }, query: {} })
-).telling((_left, { err }, name) => err.line(`${plain(name)} is no longer used`))
+/** With `--on`, forgets a place of the user's own service without asking it. */
+export async function leave(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, args, output } = invocation
+  const param = { name: args[0] ?? '' }
+  const name = plain(param.name)
+  const client = await connect(invocation)
+  const { joined } = await responseJson(client.services.$get())
+  if (flags.on === undefined && joined.some((view) => view.name === param.name && view.places !== undefined))
+    throw new UsageError(`${name} is your own service`, `stop it with: swarm serve stop ${name}`)
+  const query = flags.on === undefined ? {} : { on: flags.on }
+  const left = await responseJson(client.sharing.joined[':name'].$delete({ param, query }))
+  if (output.json) return printJson(output, left)
+  output.err.line(`${name}${flags.on === undefined ? '' : ` on ${flags.on}`} is no longer used`)
+}
 
-export async function openToNetwork(invocation: Invocation<object>): Promise<void> {
-  const { args, output } = invocation
+export async function openToNetwork(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, args, output } = invocation
   const listener = parseListener(args[0] ?? '')
-  const opened = await responseJson((await connect(invocation)).sharing.network.$put({ json: listener }))
+  await using places = await openPlaces(invocation)
+  const on = placeOfPort(places, flags)
+  const opened = await places.ask(on, (client) => responseJson(client.sharing.network.$put({ json: listener })))
   if (output.json) return printJson(output, opened)
-  output.out.line(`${urlOf(opened.network ?? listener)}/v1`)
-  output.err.line('anyone with a key has access; create one with: swarm serve key add NAME')
+  const onFlag = flags.on === undefined ? '' : ` --on ${on}`
+  output.out.line(`${urlOf(opened.network ?? listener, hostnameOf(places, on))}/v1`)
+  output.err.line(`anyone with a key has access; create one with: swarm serve key add NAME${onFlag}`)
   output.err.line('requests to this address are not encrypted, so use it only on a trusted network')
 }
 
-export const closeToNetwork = requestCommand((client) => client.sharing.network.$delete()).telling((_closed, { err }) =>
-  err.line('the services are now accessible only from this machine and invited nodes')
-)
+export async function closeToNetwork(invocation: Invocation<PlaceFlags>): Promise<void> {
+  const { flags, output } = invocation
+  await using places = await openPlaces(invocation)
+  const closing = flags.on === undefined ? placesWithKeys(places) : [flags.on]
+  const responses = await places.askEach(closing, (client) => responseJson(client.sharing.network.$delete()))
+  assertConfirmed(places, inUse(places, invocation, responses.failed), 'its port is closed')
+  if (output.json) return printJson(output, {})
+  const where = flags.on === undefined ? '' : ` on ${places.label(flags.on)}`
+  output.err.line(`the services${where} are now accessible only from this machine and invited nodes`)
+}
 
 /** `8080` listens on all of this machine's addresses, and `192.168.1.5:8080` on just one. */
 export function parseListener(text: string): Listener {
@@ -122,7 +224,11 @@ export function parseListener(text: string): Listener {
   return { host: host.replaceAll(/[[\]]/g, ''), port }
 }
 
-function urlOf({ host, port }: Listener): string {
-  if (host === '0.0.0.0' || host === '::') return `http://${hostname()}:${port}`
+function hostnameOf(places: ServicePlaces, on: string): string {
+  return on === HERE ? hostname() : places.label(on).replace(/^.*@/, '')
+}
+
+function urlOf({ host, port }: Listener, machine: string): string {
+  if (host === '0.0.0.0' || host === '::') return `http://${machine}:${port}`
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
 }

@@ -3,6 +3,7 @@ import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
 import { table, type TableSink } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
+import { isOwnerKey } from './owner-key.ts'
 
 /**
  * On a narrow terminal, a column is truncated to no less than `least` characters, or dropped in order of `leaveOut`.
@@ -43,7 +44,7 @@ function rowOf(rows: readonly MetricsRow[]): string[] {
   const speed = mean('tokensPerSecond')
   const inFlight = [...(running > 0 ? [`${running} running`] : []), ...(waiting > 0 ? [`${waiting} waiting`] : [])]
   return [
-    first?.key === undefined ? 'this machine' : plain(first.key),
+    holderText(first?.key),
     plain(first?.model ?? ''),
     String(sum('requests')),
     inFlight.join(', '),
@@ -52,4 +53,9 @@ function rowOf(rows: readonly MetricsRow[]): string[] {
     meanFirstTokenMs === undefined ? '' : duration(meanFirstTokenMs),
     speed === undefined ? '' : speed.toFixed(speed < 10 ? 1 : 0)
   ]
+}
+
+function holderText(key: string | undefined): string {
+  if (key === undefined) return 'this machine'
+  return isOwnerKey(key) ? 'you' : plain(key)
 }

@@ -6,7 +6,11 @@ import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
 import { type Action, type Invocation, subcommandAdder, withCommonFlags, wrapActions } from '../../command/command.ts'
 import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
-import { HERE, type Naming, namingOf } from '../places/commands.ts'
+import { HERE, runsOnHost } from '../../remote/commands.ts'
+import { type Naming, namingOf } from '../places/commands.ts'
+
+/** These commands reach the places of a service themselves. */
+const SERVE_COMMAND = /^serve(?! join| schema)/
 
 /** Creates the root `swarm` command, without subcommands. */
 export function swarm(argv: readonly string[]): Command {
@@ -38,12 +42,15 @@ function withHostFlag(action: Action<object>, path: string): Action<{ on?: strin
     const command = path.replace('swarm ', '')
     const naming = namingOf(command, { ...invocation, flags })
     if (host === undefined) return await (naming ? runInEitherPlace(naming, action, invocation) : action(invocation))
-    if (on === HERE && naming !== undefined) {
+    const isServe = SERVE_COMMAND.test(command)
+    const placedFlags = isServe ? { ...flags, on: host } : flags
+    if (on === HERE && (isServe || naming !== undefined)) {
       const { SWARM_ON: _, ...env } = invocation.env
-      return await action({ ...invocation, flags, env })
+      return await action({ ...invocation, flags: placedFlags, env })
     }
-    const { runsOnHost } = await import('../../remote/commands.ts')
+    if (command === 'serve leave') return await action(invocation)
     if (!runsOnHost(command, host, on !== undefined)) return await action(invocation)
+    if (isServe) return await action({ ...invocation, flags: placedFlags })
     return await (await import('../../remote/on-host.ts')).runOnHost(host, action, { ...invocation, flags })
   }
 }

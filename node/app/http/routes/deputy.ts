@@ -1,6 +1,6 @@
 /** Routes under `/v1/deputy`: the node that manages this user's detached work on another machine. */
 import { Hono } from 'hono'
-import { REPORT_WAIT_MS } from '../../../deputies/list.ts'
+import { REPORT_WAIT_MS, sectionOf } from '../../../deputies/list.ts'
 import { DeputyQuery, HostsQuery, LoginAnswersSchema, UseDeputySchema } from '../../../deputies/own/schema.ts'
 import { reportedRows } from '../../../deputies/reported-rows.ts'
 import { DeputyRowsQuery, HandoverSchema } from '../../schema/deputy.ts'
@@ -26,6 +26,11 @@ export function deputyRoutes({ deputy }: ApiContext) {
       const view = await deputy.view(REPORT_WAIT_MS)
       const { rows, knownSinceAt } = reportedRows(view?.report, { ...filters, states }, true)
       return c.json({ deputy: view && { ...view, report: undefined }, rows, isComplete: knownSinceAt === 0 })
+    })
+    .get('/services', async (c) => {
+      const view = await deputy.view(REPORT_WAIT_MS)
+      const { rows, lacks } = sectionOf(view?.report, 'services')
+      return c.json({ deputy: view && { ...view, report: undefined }, rows, isComplete: lacks === 'none' })
     })
     .get('/hosts', accept('query', HostsQuery), async (c) =>
       c.json({ hosts: await deputy.offers(c.req.valid('query')) })

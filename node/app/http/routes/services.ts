@@ -18,8 +18,10 @@ export function serviceRoutes({ node, services }: ApiContext) {
     .get('/:service', service, async (c) => c.json(await services.view(c.req.valid('param').service)))
     .post('/:service/chat', service, accept('json', ChatSchema), async (c) => {
       // Go through the service's gateway, which picks a replica and starts one if none is running.
-      const { url } = await services.view(c.req.valid('param').service)
-      const { key } = await services.list()
+      const { service: name } = c.req.valid('param')
+      const { address, key, joined } = await services.list()
+      const isElsewhere = joined.some((view) => view.name === name && view.places !== undefined)
+      const url = isElsewhere ? new URL(name, address).href : (await services.view(name)).url
       const response = await fetch(`${url}/v1/chat/completions`, {
         method: 'POST',
         headers: { authorization: `Bearer ${key}`, 'content-type': 'application/json' },
