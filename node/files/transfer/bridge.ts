@@ -29,6 +29,9 @@ export async function join(first: Duplex, second: Duplex): Promise<void> {
 
 function resetStream(side: Duplex): void {
   if (side.destroyed) return
+  // A reset fails while a socket shuts down its writing half, and Node then never closes it. All its data is sent.
+  if (side instanceof Socket && side.writableEnded && !side.writableFinished && side.writableLength === 0)
+    return void side.destroy()
   // Only TCP has a reset. For a unix socket Node would throw.
   if (side instanceof Socket && side.remoteAddress !== undefined) side.resetAndDestroy()
   else side.destroy(new Error('the remote connection was reset'))
