@@ -25,6 +25,8 @@ export const ControlPath = {
   session: '/session',
   /** Has the `GuestHeader`s, and responds with a `GuestStatus`. The stream then carries the guest's HTTP requests. */
   guest: '/guest',
+  /** Likewise for a connection to the deputy's port, without the headers. */
+  port: '/port',
   /**
    * Only a client can open streams, so the host keeps one of these open. The deputy responds when it wants a connection,
    * and names the target in `TARGET_HEADER`. The stream then carries the response to CONNECT, and the connection.
@@ -39,9 +41,19 @@ export const HOST_TARGET = 'host'
 
 export const DeputyRequestSchema = z.discriminatedUnion('type', [
   /** The host responds with a `Via`. */
-  z.object({ type: z.literal('via') })
+  z.object({ type: z.literal('via') }),
+  /** Takes a port of the host, instead of a former one. The host responds with a `PortResponse`. */
+  z.object({ type: z.literal('open-port'), port: z.int().min(0).max(65_535) }),
+  z.object({ type: z.literal('close-port') })
 ])
 export type DeputyRequest = z.infer<typeof DeputyRequestSchema>
+
+export const PortResponseSchema = z.union([
+  z.object({ network: z.object({ host: z.string(), port: z.int() }) }),
+  /** A clause that follows "the host". */
+  z.object({ refusal: z.string() })
+])
+export type PortResponse = z.infer<typeof PortResponseSchema>
 
 export const GuestHeader = { key: 'swarm-key', peer: 'swarm-peer' } as const
 export const GuestStatus = { admitted: 200, refused: 403, unavailable: 503 } as const

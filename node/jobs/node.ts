@@ -115,6 +115,7 @@ export type ProviderPatch = Partial<
   endIdleMs?: number
   dataHosts?: string[]
   deputies?: Facilities['config']['deputies']
+  deputyPorts?: string
 }
 
 /** A job that ran on this machine. */

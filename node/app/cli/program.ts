@@ -262,6 +262,7 @@ function addProviderCommands(program: Command): void {
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
     .option('--no-attach', 'do not allow connections to running jobs')
     .option('--deputies <WHO>', 'whose detached work this machine manages while they sleep: off, friends or members')
+    .option('--deputy-ports <PORTS>', "ports for deputies' services, like 8100-8109 or 127.0.0.1:8100-8109, or none")
     .optionsGroup('Listing:')
     .option('--price <AMOUNT>', 'price per GPU hour, like 0.40USD; in credits without a currency')
     .option('--charge-friends <on|off>', 'whether friends pay a price in a currency (default: off)')

@@ -2615,6 +2615,8 @@ export interface Operations {
       allowed: 'off' | 'friends' | 'members'
       /** why this machine can run none */
       problem?: string | undefined
+      /** the setting `deputyPorts` */
+      ports: string
       maxDeputies: number
       memoryMib: number
       quotaBytes: number
@@ -2627,6 +2629,8 @@ export interface Operations {
         state: 'busy' | 'running' | 'idle' | 'stopped'
         /** why it cannot run, or has no network */
         why?: string | undefined
+        /** the port of `deputyPorts` that it has taken */
+        port?: number | undefined
         usedBytes: number
         /** the number of results that its user has not downloaded */
         uncollected: number
@@ -2652,6 +2656,8 @@ export interface Operations {
         state: 'busy' | 'running' | 'idle' | 'stopped'
         /** why it cannot run, or has no network */
         why?: string | undefined
+        /** the port of `deputyPorts` that it has taken */
+        port?: number | undefined
         usedBytes: number
         /** the number of results that its user has not downloaded */
         uncollected: number
@@ -2820,6 +2826,8 @@ export interface Operations {
       dataHosts?: Array<string> | undefined
       /** whose deputies this machine runs */
       deputies?: 'off' | 'friends' | 'members' | undefined
+      /** the ports on which deputies' services may accept API keys, or `none` */
+      deputyPorts?: string | undefined
       hours?: string | undefined
     }
     answer: ProviderState

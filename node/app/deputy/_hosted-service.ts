@@ -3,12 +3,13 @@ import { performServerHandshake } from 'node:http2'
 import { duplexPair } from 'node:stream'
 import type { ExecutionContext } from 'ava'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
-import { CONTROL_OPTIONS, ControlPath } from '../../deputies/control.ts'
+import { CONTROL_OPTIONS, ControlPath, type DeputyRequest } from '../../deputies/control.ts'
 import { Channel } from '../../deputies/host/channel.ts'
 import { DeputyHost, type DeputyHostOptions } from '../../deputies/host/deputy-host.ts'
 import { askHost } from '../../deputies/own/host-request.ts'
 import type { HostRequest } from '../../deputies/wire.ts'
-import { encodeJsonLine } from '../../jobs/peer-requests/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
+import type { ConnectionHandler } from '../../jobs/peer-requests/request.ts'
 import type { PeerService } from '../../jobs/peer-services.ts'
 import { EMPTY_MANDATE } from '../../jobs/projects/_mandate.ts'
 import { openAiEngine } from '../../workloads/serving/_engine.ts'
@@ -25,7 +26,7 @@ export async function hostedService(t: ExecutionContext) {
     dataDir: machine.dataDir,
     network: 'fake',
     deputies: 'friends',
-    deputyPorts: '',
+    deputyPorts: 'none',
     dataHosts: [],
     maxDeputies: 8,
     deputyMemoryMib: 768,
@@ -33,8 +34,10 @@ export async function hostedService(t: ExecutionContext) {
     deputyIdleMs: 10 * MINUTE_MS
   }
   const state = { launches: 0, isHung: false }
+  const handlers = new Map<string, ConnectionHandler>()
   const launch: DeputyHostOptions['launch'] = async ({ user, onRequest }) => {
     state.launches++
+    handlers.set(user, onRequest)
     const [near, far] = duplexPair()
     const session = performServerHandshake(far, CONTROL_OPTIONS).on('error', () => {})
     session.on('stream', (stream, headers) => {
@@ -87,6 +90,13 @@ export async function hostedService(t: ExecutionContext) {
     session?.destroy()
     return response
   }
+  /** A request of a deputy to its host. */
+  const askAsDeputy = async (user: string, request: DeputyRequest): Promise<unknown> => {
+    const [near, far] = duplexPair()
+    handlers.get(user)?.(far)
+    near.write(encodeJsonLine(request))
+    return await readOneLine(near, AbortSignal.timeout(30_000))
+  }
   const host = startHost()
   await ask('use')
   await ask('session')
@@ -94,5 +104,5 @@ export async function hostedService(t: ExecutionContext) {
   await deputy.services.open()
   await deputy.begin()
   await until(deputy.services, (view) => view.state === 'ready')
-  return { deputy, machine, host, config, state, startHost, ask }
+  return { deputy, machine, host, config, state, startHost, ask, askAsDeputy }
 }

@@ -373,6 +373,7 @@ export function createNodeDouble(): NodeDouble {
       config: {
         dataDir: '/nowhere',
         deputies: 'off',
+        deputyPorts: 'none',
         maxDeputies: 8,
         deputyMemoryMib: 768,
         deputyDiskMib: 1024

@@ -6,6 +6,7 @@ import { parsePowerLimits, POWER_LIMITS } from '../../core/offering/power-limit.
 import { HOURS, parseHours, spellOutDays } from '../../core/offering/hours.ts'
 import { ALLOWED, allowedEntry, isPersonName } from '../../core/offering/allowed.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
+import { DEPUTY_PORTS, isDeputyPorts } from '../../core/offering/deputy-ports.ts'
 import { all, Count } from '../../core/schema.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
@@ -48,6 +49,11 @@ export const ProviderPatchSchema = z
       .refine((entries) => parseDataHosts(entries.join(',')) !== undefined, `must be ${DATA_HOSTS}`)
       .transform((entries) => parseDataHosts(entries.join(','))!),
     deputies: z.enum(['off', 'friends', 'members']).describe('whose deputies this machine runs'),
+    deputyPorts: z
+      .string()
+      .max(100)
+      .refine(isDeputyPorts, `must be ${DEPUTY_PORTS}`)
+      .describe("the ports on which deputies' services may accept API keys, or `none`"),
     hours: z
       .string()
       .max(1000)

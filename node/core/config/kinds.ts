@@ -14,6 +14,7 @@ import { readProjectKey } from './project-key.ts'
 import { ONLY, ONLY_PATTERN } from '../text/only.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { DATA_HOSTS, parseDataHosts } from '../offering/data-hosts.ts'
+import { DEPUTY_PORTS, isDeputyPorts } from '../offering/deputy-ports.ts'
 import { parseAmount } from '../text/money.ts'
 import { parsePrice, PRICE } from '../offering/price.ts'
 
@@ -172,6 +173,14 @@ export const dataHosts: Kind<string[]> = {
     .union([z.string(), z.array(z.string()).transform((words) => words.join(','))])
     .pipe(parsedWith(parseDataHosts)),
   accepted: DATA_HOSTS
+}
+
+export const deputyPorts: Kind<string> = {
+  // A file of settings may have a single port as a number.
+  schema: z.union([z.string(), z.int().transform(String)]).refine(isDeputyPorts),
+  accepted: DEPUTY_PORTS,
+  placeholder: '[ADDRESS:]PORTS',
+  write: String
 }
 
 /** Whose jobs may run here. */

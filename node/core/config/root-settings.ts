@@ -19,7 +19,7 @@ type SavedSettings = Record<string, unknown>
 const NODE_WRITABLE_KEYS: ReadonlySet<string> = new Set<ConfigKey>([
   'monthlyLimit',
   ...(['allow', 'attach', 'dataHosts', 'hours', 'images', 'maxArchiveMib', 'maxTermMs', 'name', 'network'] as const),
-  ...(['chargeFriends', 'deputies', 'endIdleMs', 'price'] as const),
+  ...(['chargeFriends', 'deputies', 'deputyPorts', 'endIdleMs', 'price'] as const),
   ...(['offer', 'only', 'powerLimit', 'priceMicroPerGpuHour', 'region'] as const)
 ])
 

@@ -21,6 +21,7 @@ class Bench {
     network: 'lab',
     deputies: 'members',
     dataHosts: [],
+    deputyPorts: 'none',
     maxDeputies: 8,
     deputyMemoryMib: 768,
     deputyDiskMib: 1,

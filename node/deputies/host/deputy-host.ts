@@ -14,7 +14,7 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine, readOneLine } from '../../jobs/peer-requests/one-line.ts'
 import { respondTo } from '../../jobs/peer-requests/request.ts'
 import { namesIn } from '../../machine/privileged/host/read.ts'
-import { type DeputyRequest, DeputyRequestSchema } from '../control.ts'
+import { type DeputyRequest, DeputyRequestSchema, type PortResponse } from '../control.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import {
   type HostRequest,
@@ -28,6 +28,7 @@ import {
 import { refusalOf } from './access.ts'
 import { Guests } from './guests.ts'
 import { HostedDeputy, type Sandbox } from './hosted-deputy.ts'
+import { Ports } from './ports.ts'
 import type { SandboxOptions } from './sandbox.ts'
 import type { HostedDeputies, HostedDeputyView } from './schema.ts'
 import { OLDEST_RELEASE } from '../../core/release.ts'
@@ -58,6 +59,13 @@ export class DeputyHost {
   readonly #deputies = new Map<PeerId, HostedDeputy>()
   readonly #removals = new Map<PeerId, Promise<void>>()
   readonly #guests = new Guests((user) => this.#deputies.get(user)?.guestChannel)
+  readonly #ports = new Ports({
+    setting: () => this.#config.deputyPorts,
+    deputies: this.#deputies,
+    mayRun: (user) => refusalOf(this.#options.node, user) === undefined,
+    connect: async (user) => await this.#guests.connectClient(user),
+    addrs: () => this.#options.node.facilities.p2p.addrs()
+  })
   readonly #cleanup = new DisposableStack()
   #hasSandboxTools = false
 
@@ -70,7 +78,7 @@ export class DeputyHost {
     const { node, tickMs = TICK_MS } = this.#options
     for (const user of namesIn(this.#folder).filter((name) => /^\w+$/.test(name))) this.#add(user)
     this.#cleanup.defer(node.peerServices.serve(SERVICE_KEY, (connection, from) => void this.#serve(connection, from)))
-    node.invited.onDeputyGuest(async (guest) => await this.#guests.connect(guest))
+    node.invited.onDeputyGuest(async (guest) => await this.#guests.connectInvited(guest))
     this.#cleanup.use(setInterval(() => void this.review(), tickMs).unref())
     void this.review()
   }
@@ -87,6 +95,7 @@ export class DeputyHost {
   /** Their work continues when the node starts again. */
   async close(): Promise<void> {
     this.#cleanup.dispose()
+    await this.#ports.close()
     await Promise.allSettled([...this.#deputies.values()].map(async (deputy) => await deputy.close()))
   }
 
@@ -104,15 +113,18 @@ export class DeputyHost {
       await (mayRun ? deputy.tick() : deputy.stop())
     }
     const reviews = [...this.#deputies].map(async ([user, deputy]) => await reviewOne(user, deputy))
-    await Promise.all(reviews.map(async (review) => await review.catch(this.#options.onFault)))
+    await Promise.all(
+      [...reviews, this.#ports.review()].map(async (review) => await review.catch(this.#options.onFault))
+    )
   }
 
   async list(): Promise<HostedDeputies> {
-    const { deputies: allowed, maxDeputies } = this.#config
+    const { deputies: allowed, deputyPorts: ports, maxDeputies } = this.#config
     const deputies = [...this.#deputies].map(([user, deputy]) => this.#view(user, deputy))
     return {
       allowed,
       ...omitUndefined({ problem: await this.#sandboxProblem() }),
+      ports,
       maxDeputies,
       ...this.#terms,
       deputies
@@ -231,7 +243,7 @@ export class DeputyHost {
     const { launch = async (options) => await this.#launch(options) } = this.#options
     const onRequest = respondTo(user, {
       schema: DeputyRequestSchema,
-      respond: (request) => this.#answer(user, request)
+      respond: async (request) => await this.#answer(user, request)
     })
     const deputy = new HostedDeputy({
       user,
@@ -245,7 +257,9 @@ export class DeputyHost {
     return deputy
   }
 
-  #answer(user: PeerId, _request: DeputyRequest): Via {
+  async #answer(user: PeerId, request: DeputyRequest): Promise<Via | PortResponse | Record<string, never>> {
+    if (request.type === 'open-port') return await this.#ports.take(user, request.port)
+    if (request.type === 'close-port') return await this.#ports.release(user).then(() => ({}))
     const { facilities, invited } = this.#options.node
     return { peer: facilities.p2p.self, addrs: invited.addrs(), user }
   }
@@ -267,6 +281,7 @@ export class DeputyHost {
       deputy
         .remove(CANCEL_MS)
         .then(() => void this.#deputies.delete(user))
+        .then(async () => await this.#ports.release(user))
         .finally(() => this.#removals.delete(user))
     this.#removals.set(user, removal)
     await removal
@@ -296,7 +311,7 @@ export class DeputyHost {
 
   #view(user: PeerId, deputy: HostedDeputy): HostedDeputyView {
     const { friends, members } = this.#options.node.people.contacts
-    const { usedBytes, createdAt, contactAt, report } = deputy.record
+    const { usedBytes, createdAt, contactAt, report, port } = deputy.record
     const why = this.#hindrance(user, deputy) ?? deputy.problem
     const isBusy = deputy.isRunning && report?.isBusy === true
     const services = report?.unfinished?.filter(({ kind }) => kind === 'service').length ?? 0
@@ -310,7 +325,7 @@ export class DeputyHost {
       ...(isBusy && services > 0 && { services }),
       createdAt,
       contactAt,
-      ...omitUndefined({ why, deletesAt: isBusy ? undefined : deputy.deletesAt })
+      ...omitUndefined({ why, port, deletesAt: isBusy ? undefined : deputy.deletesAt })
     }
   }
 

@@ -3,7 +3,7 @@
  * deputy, which checks their key.
  */
 import { once } from 'node:events'
-import type { IncomingHttpStatusHeader } from 'node:http2'
+import type { IncomingHttpStatusHeader, OutgoingHttpHeaders } from 'node:http2'
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Slots } from '../../core/slots.ts'
@@ -21,34 +21,48 @@ const ADMISSION_MS = 4000
 
 type ChannelOf = (user: PeerId) => HostedDeputy['guestChannel']
 
+/** The caller must close each stream. */
 export class Guests {
   readonly #channelOf: ChannelOf
-  readonly #connections = new Slots(MAX_GUESTS_PER_DEPUTY, MAX_GUESTS)
+  readonly #invited = new Slots(MAX_GUESTS_PER_DEPUTY, MAX_GUESTS)
 
   constructor(channelOf: ChannelOf) {
     this.#channelOf = channelOf
   }
 
-  /** The caller must close the stream. @throws TransferError */
-  async connect({ user, key, from }: DeputyGuest): Promise<Duplex> {
+  /** @throws TransferError */
+  async connectInvited({ user, key, from }: DeputyGuest): Promise<Duplex> {
+    const slot = this.#invited.take(user)
+    if (slot === undefined) throw new TransferError(TransferErrorCode.busy, 'too many connections of guests')
+    try {
+      const stream = await this.#open(user, ControlPath.guest, { [GuestHeader.key]: key, [GuestHeader.peer]: from })
+      return httpSocketOf(stream).once('close', slot.free)
+    } catch (error) {
+      slot.free()
+      throw error
+    }
+  }
+
+  /** For a client on the deputy's port, which has its own limit. @throws TransferError */
+  async connectClient(user: PeerId): Promise<Duplex> {
+    return await this.#open(user, ControlPath.port, {})
+  }
+
+  async #open(user: PeerId, path: string, headers: OutgoingHttpHeaders): Promise<Duplex> {
     const channel = this.#channelOf(user)
     if (channel === undefined) throw notRunning()
-    const slot = this.#connections.take(user)
-    if (slot === undefined) throw new TransferError(TransferErrorCode.busy, 'too many connections of guests')
     let stream: Duplex | undefined
     let status: number | undefined
     try {
-      stream = channel.open(ControlPath.guest, { [GuestHeader.key]: key, [GuestHeader.peer]: from })
+      stream = channel.open(path, headers)
       const signal = AbortSignal.timeout(ADMISSION_MS)
-      const [headers] = (await once(stream, 'response', { signal })) as [IncomingHttpStatusHeader]
-      status = headers[':status']
+      const [response] = (await once(stream, 'response', { signal })) as [IncomingHttpStatusHeader]
+      status = response[':status']
     } catch {
       // It has just stopped, or does not respond.
     }
-    if (status === GuestStatus.admitted && stream?.destroyed === false)
-      return httpSocketOf(stream.once('close', slot.free))
+    if (status === GuestStatus.admitted && stream?.destroyed === false) return stream
     stream?.destroy()
-    slot.free()
     if (status !== GuestStatus.refused) throw notRunning()
     throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
   }

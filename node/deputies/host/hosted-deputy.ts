@@ -134,6 +134,11 @@ export class HostedDeputy {
     this.#save({ ...changes, contactAt: this.#options.now() })
   }
 
+  /** @throws if the disk is full */
+  setPort(port: number | undefined): void {
+    if (port !== this.#record.port) this.#save({ port })
+  }
+
   /** Passes the mandate to a running deputy, and fetches its report, unless that takes long. */
   async refresh(): Promise<void> {
     if (!this.isRunning) return

@@ -24,6 +24,8 @@ const RecordSchema = z.object({
   isRemoved: z.boolean().optional(),
   /** The owner of the files in `home`. */
   uid: Count.optional(),
+  /** The port of this machine that it has taken. */
+  port: Count.optional(),
   usedBytes: Count,
   report: DeputyReportSchema.optional().catch(undefined)
 })

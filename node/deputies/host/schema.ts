@@ -9,6 +9,7 @@ export const HostedDeputySchema = z.object({
     .enum(['busy', 'running', 'idle', 'stopped'])
     .describe('`running`: it has no work, and stops soon. `idle`: it uses no memory. `stopped`: it cannot run'),
   why: z.string().optional().describe('why it cannot run, or has no network'),
+  port: Count.optional().describe('the port of `deputyPorts` that it has taken'),
   usedBytes: Count,
   uncollected: Count.describe('the number of results that its user has not downloaded'),
   services: Count.optional().describe('the number of services that it runs, if any'),
@@ -21,6 +22,7 @@ export type HostedDeputyView = z.infer<typeof HostedDeputySchema>
 export const HostedDeputiesSchema = z.object({
   allowed: z.enum(['off', 'friends', 'members']).describe('the setting `deputies`'),
   problem: z.string().optional().describe('why this machine can run none'),
+  ports: z.string().describe('the setting `deputyPorts`'),
   maxDeputies: Count,
   memoryMib: Count,
   quotaBytes: Count,

@@ -170,7 +170,7 @@ export class ProviderSide implements Provider {
 
   /** Changes settings. Enabling offering probes the host again if it could not run jobs before. */
   async set(patch: ProviderPatch): Promise<ProviderView> {
-    const { offering, hours, dataHosts: _, deputies: __, endIdleMs, ...settings } = patch
+    const { offering, hours, dataHosts: _, deputies: __, deputyPorts: ___, endIdleMs, ...settings } = patch
     const { stopping, config, self, people } = this.#parts
     stopping.signal.throwIfAborted()
     checkChargeable(config, settings)

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -37,6 +37,11 @@ export interface Access {
 /** The host of a deputy. Guests cannot reach a deputy themselves, since it has no network of its own. */
 export interface ServicesHost {
   via: () => Promise<Via>
+  /** Takes a port of the host, and resolves with its address. @throws WorkloadError ADDRESS */
+  openPort: (port: number) => Promise<Listener>
+  closePort: () => Promise<void>
+  /** Sets where the connections to that port go. Undefined turns them away. */
+  forwardPortTo: (connect: (() => Socket) | undefined) => void
 }
 
 export interface ServiceAddressOptions extends Pick<Callers, 'isOwnerOnly'> {
@@ -122,6 +127,8 @@ export class ServiceAddress {
    * @throws WorkloadError ADDRESS
    */
   async listen(requested: Listener | undefined): Promise<Access> {
+    const { host } = this.#options
+    if (host !== undefined) return await this.#listenAtHost(host, requested)
     if (requested !== undefined) await checkListener(requested, (await this.#file.read())?.network)
     const opened = await this.#open()
     return await this.#listenQueue.run(async () => {
@@ -143,10 +150,28 @@ export class ServiceAddress {
     })
   }
 
+  async #listenAtHost(host: ServicesHost, requested: Listener | undefined): Promise<Access> {
+    if (requested !== undefined && requested.host !== '0.0.0.0') {
+      const message = `the owner of your deputy's host chooses the address: give only the port, ${requested.port}`
+      throw new WorkloadError('service', 'ADDRESS', message)
+    }
+    const opened = await this.#open()
+    return await this.#listenQueue.run(async () => {
+      const { network: _, ...localAccess } = opened.access
+      if (requested === undefined) await host.closePort()
+      const access =
+        requested === undefined ? localAccess : { ...localAccess, network: await host.openPort(requested.port) }
+      await this.#file.save(access)
+      opened.access = access
+      return access
+    })
+  }
+
   /** Closes the endpoint. The next `open` reuses the port. */
   async pause(): Promise<void> {
     const opened = this.#opened
     this.#opened = undefined
+    this.#options.host?.forwardPortTo(undefined)
     if (opened !== undefined) this.#paused = opened.then(async ({ gateway }) => await gateway.close()).catch(() => {})
     await this.#paused
   }
@@ -167,7 +192,7 @@ export class ServiceAddress {
 
   async #start(): Promise<OpenEndpoint> {
     await this.#paused
-    const { services, webOrigins, isOwnerOnly } = this.#options
+    const { services, webOrigins, isOwnerOnly, host } = this.#options
     // Imported lazily: most nodes have no service and do not need the Prometheus client (5 MiB).
     this.#metrics ??= new (await import('./metrics.ts')).ServiceMetrics()
     const savedAccess = (await this.#file.read()) ?? { port: 0, key: `swarm-${randomBytes(24).toString('base64url')}` }
@@ -183,8 +208,14 @@ export class ServiceAddress {
     const access = { ...savedAccess, port: await gateway.listen(savedAccess.port) }
     try {
       if (access.port !== savedAccess.port) await this.#file.save(access)
+      if (host !== undefined) {
+        const port = await gateway.listenOnNetwork('127.0.0.1', 0)
+        if (this.#opened !== undefined) host.forwardPortTo(() => connect({ host: '127.0.0.1', port, noDelay: true }))
+      }
       // The network address may no longer exist, for example if the network is down. Local clients are still served.
-      if (access.network !== undefined) await openNetwork(gateway, access.network).catch(() => {})
+      const { network } = access
+      if (network !== undefined)
+        access.network = await (host?.openPort(network.port) ?? openNetwork(gateway, network)).catch(() => network)
       return { gateway, access }
     } catch (error) {
       await gateway.close()

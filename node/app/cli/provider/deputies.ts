@@ -8,17 +8,20 @@ import { ago, bytes, count, shortPeer } from '../../format/units.ts'
 import { responseJson } from '../../http/client.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 
+const PORT_COLUMN = { head: 'PORT', cell: ({ port }: HostedDeputyView) => port ?? '' }
+
 export async function listDeputies(invocation: Invocation<object>): Promise<void> {
   const { output } = invocation
   const list = await responseJson((await connect(invocation)).provider.deputies.$get())
   if (output.json) return printJson(output, list)
-  const { allowed, problem, deputies, maxDeputies, memoryMib, quotaBytes } = list
+  const { allowed, ports, problem, deputies, maxDeputies, memoryMib, quotaBytes } = list
   if (deputies.length > 0)
     printTable(output.out, deputies, [
       { head: 'USER', least: 8, cell: ({ name }) => plain(name) },
       { head: 'MACHINE', cell: ({ user }) => shortPeer(user) },
       { head: 'DISK', cell: ({ usedBytes }) => bytes(usedBytes) },
       { head: 'RESULTS', cell: ({ uncollected }) => uncollected },
+      ...(deputies.some(({ port }) => port !== undefined) ? [PORT_COLUMN] : []),
       { head: 'CONTACT', cell: ({ contactAt }) => ago(contactAt, Date.now()) },
       { head: 'STATE', cell: ({ state, why }) => (why === undefined ? state : `${state}: ${plain(why)}`) }
     ])
@@ -28,6 +31,7 @@ export async function listDeputies(invocation: Invocation<object>): Promise<void
       ? 'this machine runs no deputies; to allow them: swarm provider set --deputies friends (or members)'
       : `${deputies.length} of ${maxDeputies} deputies for ${allowed}, with ${limits}`
   )
+  if (ports !== 'none') output.err.line(`their services may use the ports ${plain(ports)}`)
   if (problem !== undefined) warn(output.err, `this machine cannot isolate a deputy: ${problem}`)
 }
 

@@ -42,6 +42,7 @@ export interface ProviderFlags {
   images?: string
   dataHosts?: string
   deputies?: string
+  deputyPorts?: string
   sandbox?: string
   maxArchive?: string
   attach?: boolean
@@ -196,6 +197,7 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
     images: ifGiven(flags.images, (value) => images('--images', value)),
     dataHosts: ifGiven(flags.dataHosts, (value) => dataHosts('--data-hosts', value)),
     deputies: ifGiven(flags.deputies, (value) => parseSetting('deputies', value, '--deputies')),
+    deputyPorts: ifGiven(flags.deputyPorts, (value) => parseSetting('deputyPorts', value, '--deputy-ports')),
     // Scripts rely on a bare number meaning MiB here.
     maxArchiveBytes: ifGiven(
       flags.maxArchive,

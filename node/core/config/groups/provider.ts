@@ -287,6 +287,13 @@ export const provider = {
     description:
       "Whose deputies this machine runs, which manage their detached work: off, friends, or members (a private network's members, and friends)"
   }),
+  deputyPorts: setting<string>({
+    kind: kinds.deputyPorts,
+    default: 'none',
+    topic: 'deputies',
+    description:
+      "Ports on which deputies' services may accept API keys, one for each deputy, like 8100-8109 or 127.0.0.1:8100-8109"
+  }),
   maxDeputies: setting<number>({
     kind: kinds.integer(1, 1000),
     default: 8,
