@@ -96,7 +96,7 @@ it(`${NEEDS} a service answers at one address, goes on without a lost provider a
   const stopped = await stage.swarm(requester, 'stop')
   t.regex(stopped.stderr, /frees the GPUs of these services.*: chat\n/)
   t.notRegex(stopped.stderr, /keep running/)
-  await stage.expectNothingLeft(t)
+  await stage.expectNothingLeft(t, [requester])
   await testnet.start(requester)
   const replaced = await until('new replicas', readyJobs, TIMEOUT_MS)
   t.true(replaced.includes((await ask())[1] ?? '') && !replaced.some((one) => kept.includes(one)))
