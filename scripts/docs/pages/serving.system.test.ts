@@ -37,7 +37,8 @@ const pageOnTestnet = pagesOn({
   providers: ['anna', 'ben'],
   requesters: ['laptop', 'carol'],
   memoryMib: 8192,
-  env: () => HUB_ENV,
+  // Anna hosts a deputy, which reaches a mirror without HTTPS only as a data host.
+  env: (name) => ({ ...HUB_ENV, ...(name === 'anna' && { SWARM_DATA_HOSTS: new URL(HUB_ENV.SWARM_MODEL_HUB).host }) }),
   missing
 })
 
@@ -67,8 +68,9 @@ page('docs/start/serve-a-group.md', {
   replace: {
     'swarm-invitation-…': ({ printed }) => /swarm-invitation-\S+/.exec(printed)?.[0] ?? '',
     '127.0.0.1:38519': lastAddress,
-    'laptop:8080': ({ stage }) => `${stage.requester.address}:8080`
-  }
+    'http://anna:8100': ({ at }) => `http://${at('anna').node.address}:8100`
+  },
+  prepare: ({ t, at }) => t.teardown(async () => void (await at().type('swarm deputy remove --yes')))
 })
 
 page('docs/guides/services.md', {
