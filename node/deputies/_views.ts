@@ -1,12 +1,29 @@
 /** Made-up deputies, for tests of the lists and lookups. */
 import type { ListedJob } from '../jobs/job.ts'
 import type { WorkloadRow } from '../workloads/list/rows.ts'
+import type { ServiceView } from '../workloads/serving/setup.ts'
 import type { Section, SectionName } from './list.ts'
 import type { DeputyView } from './own/schema.ts'
 
 export function mapRowOf(name: string, submittedAt: number): WorkloadRow {
   const progress = { done: 3, failed: 0, total: 8 }
   return { kind: 'map', name, state: 'running', note: '', progress, command: ['echo'], providers: [], submittedAt }
+}
+
+export function serviceViewOf(name: string): ServiceView {
+  const url = `http://127.0.0.1:1/${name}`
+  return {
+    name,
+    url,
+    state: 'ready',
+    note: '',
+    models: [name],
+    wanted: 1,
+    generation: 1,
+    replicas: [],
+    openedAt: 1,
+    version: 1
+  }
 }
 
 /** An idle deputy on gpubox, with single jobs. `list` replaces sections of its report. */

@@ -1,7 +1,7 @@
 /** Workloads and the deputy's rows in the dashboard's lists of jobs, in a real browser. */
 import type { ExecutionContext } from 'ava'
 import { chromium } from 'playwright-core'
-import { deputyViewOf, mapRowOf } from '../../deputies/_views.ts'
+import { deputyViewOf, mapRowOf, serviceViewOf } from '../../deputies/_views.ts'
 import type { ListedJob } from '../../jobs/job.ts'
 import { createNodeDouble } from '../http/_node-double.ts'
 import { jobOf } from '../http/_samples.ts'
@@ -62,7 +62,10 @@ for (const width of [1300, 390])
     const deputy = deputyViewOf(
       [job],
       { state: 'silent', seenAt: ago(8), warnings: ['gpubox deletes the results of <b>old</b>'] },
-      { rows: { rows: [job, mapRowOf('render', ago(11))], lacks: 'none' } }
+      {
+        rows: { rows: [job, mapRowOf('render', ago(11))], lacks: 'none' },
+        services: { rows: [serviceViewOf('chat')], lacks: 'none' }
+      }
     )
     const { page, shown, rowsOf } = await openPage(t, width, node, true, deputy)
 
@@ -76,6 +79,10 @@ for (const width of [1300, 390])
     t.is(await rowsOf('Jobs').getByRole('link').count(), 1)
     t.regex(String(await page.locator('.notice').allTextContents()), /does not respond.*<b>old<\/b>/)
     t.true(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth))
+
+    await page.getByRole('link', { name: 'Services' }).click()
+    await page.getByText('Chat with chat').waitFor()
+    t.true(await page.getByText('gpubox (8 h ago)', { exact: true }).isVisible())
 
     await page.getByRole('link', { name: 'Studies' }).click()
     await t.notThrowsAsync(rowsOf('Studies and maps of your deputy').filter({ hasText: '3/8 pieces' }).waitFor())

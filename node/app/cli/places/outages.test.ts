@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { deputyViewOf, mapRowOf } from '../../../deputies/_views.ts'
+import { deputyViewOf, mapRowOf, serviceViewOf } from '../../../deputies/_views.ts'
 import type { DeputyView } from '../../../deputies/own/schema.ts'
 import { NodeAnswerError } from '../../http/client.ts'
 import { tableOf } from '../../format/table.ts'
@@ -31,6 +31,14 @@ async function check(
 test.serial('work that needs the work of an offline deputy says why it cannot stay here', async (t) => {
   const says = /gpubox does not respond, and this work cannot stay on this machine: it needs night.*\n.*submit it again/
   await check(t, deputyViewOf([jobAt(1, 'night')]), [['run -d --after night -- true', 120, says]])
+})
+
+test.serial('the service of an offline deputy is listed, and commands that change it name its host', async (t) => {
+  await check(t, deputyViewOf([], {}, { services: { rows: [serviceViewOf('chat')], lacks: 'none' } }), [
+    ['serve list', 0, /chat +gpubox \(.*\) +ready[^]*gpubox, the host of your deputy, does not respond/],
+    ['serve --name chat -- true', 2, /chat runs on gpubox.*\n.*--on @deputy/],
+    ['serve key remove carol', 120, /gpubox has not confirmed that carol is removed/]
+  ])
 })
 
 test.serial('all lost work is listed, and the audit trail says that it is incomplete', async (t) => {
