@@ -1670,7 +1670,7 @@ export interface ServiceState extends WorkloadState {
   reason?: string | undefined
   warm?:
     | {
-        /** the hours of `--warm`, in the local time of the service's node */
+        /** the hours of `--warm`, in the time zone of the machine that submitted it */
         hours: string
         /** how long that keeps a replica; with `auto`, as learned so far */
         hoursPerWeek: number
@@ -3615,7 +3615,7 @@ export interface Operations {
       reason?: string | undefined
       warm?:
         | {
-            /** the hours of `--warm`, in the local time of the service's node */
+            /** the hours of `--warm`, in the time zone of the machine that submitted it */
             hours: string
             /** how long that keeps a replica; with `auto`, as learned so far */
             hoursPerWeek: number
@@ -3802,7 +3802,7 @@ export interface Operations {
       reason?: string | undefined
       warm?:
         | {
-            /** the hours of `--warm`, in the local time of the service's node */
+            /** the hours of `--warm`, in the time zone of the machine that submitted it */
             hours: string
             /** how long that keeps a replica; with `auto`, as learned so far */
             hoursPerWeek: number
@@ -5334,6 +5334,8 @@ export interface Operations {
       }>
       /** the work must go to the deputy, so check only whether it may */
       isChosen?: boolean | undefined
+      /** the jobs are replicas, which must not need money even then */
+      isService?: boolean | undefined
     }
     answer: {
       /** why the work must stay on this machine; absent if it may go */
@@ -6578,6 +6580,8 @@ export interface Operations {
       maxRequests: number
       parallelRequests?: number | undefined
       loadMs: number
+      /** the time zone of `warm`; default: the node's */
+      timeZone?: string | undefined
       replicas:
         | number
         | {

@@ -23,6 +23,8 @@ const LedgerSchema = z.object({
   results: z.record(z.string(), ResultSchema),
   /** The keys of results that unfinished work may read. */
   needed: z.array(z.string()),
+  /** For each service that may have uploads, the keys of the results that it reads. */
+  services: z.record(z.string(), z.array(z.string())).optional(),
   /** Directories without work: copies for `--output`, and the results of removed workloads. */
   strays: z.record(z.string(), z.object({ seenAt: Count, isCollected: z.boolean() }))
 })

@@ -22,6 +22,7 @@ import type { JobSources } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine } from '../../jobs/peer-requests/one-line.ts'
 import type { Mandate } from '../../jobs/projects/mandate.ts'
+import { setMemoryLimit } from '../../workloads/base/body-limits.ts'
 import type { Invocation } from '../command/command.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { configuredSocket } from '../connection/connect.ts'
@@ -112,6 +113,7 @@ async function runNode(
   const loaded = loadConfig({}, { ...env, SWARM_PROJECT_KEY: mandate.key })
   const { config } = loaded
   const socket = configuredSocket(config)
+  setMemoryLimit(config.deputyMemoryMib * 2 ** 20)
   return await runDaemon(loaded, {
     socket,
     stderr: output.err,

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { scratch } from '../../files/data/_sets.ts'
+import type { ServiceView } from '../../workloads/serving/setup.ts'
 import type { ApiClient } from '../http/client.ts'
 import { typedCalls } from '../http/typed-calls.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
@@ -25,10 +26,16 @@ interface View {
   mayGetFiles?: true
 }
 
-/** A deputy whose node has only jobs and maps. Each use of `retention` is a restart. */
+/** A deputy whose node has only jobs, maps and services. Each use of `retention` is a restart. */
 async function deputy(t: ExecutionContext) {
   const root = await scratch(t)
-  const node = { now: START_AT, jobs: [] as View[], maps: [] as View[], services: [] as object[], pendingDeletions: 0 }
+  const node = {
+    now: START_AT,
+    jobs: [] as View[],
+    maps: [] as View[],
+    services: [] as ServiceView[],
+    pendingDeletions: 0
+  }
   const answer = (method: string, { pathname, searchParams }: URL): unknown => {
     const [, , kind, id] = pathname.split('/')
     const name = searchParams.get('name')
@@ -42,6 +49,7 @@ async function deputy(t: ExecutionContext) {
         steps: [],
         services: node.services
       }
+    if (kind === 'services') return node.services.find((each) => each.name === id)
     const view = [...node.jobs, ...node.maps].find((each) => (each.job ?? each.name) === id)
     if (method === 'DELETE') node.maps = node.maps.filter((map) => map !== view)
     return view
@@ -295,3 +303,58 @@ test('the report says when a result is on its way', async (t) => {
   job.phase = 'finishing'
   t.true((await retention().review()).isReceiving)
 })
+
+function serviceOf(fields: object): ServiceView {
+  return { name: 'chat', state: 'idle', generation: 2, replicas: [], ...fields } as unknown as ServiceView
+}
+
+function serving(data: object[] = []): string {
+  return JSON.stringify({ name: 'chat', replicas: 1, job: { data } })
+}
+
+test('a service without replicas is busy, and keeps only the results that it reads', async (t) => {
+  const { root, node, retention, addJob } = await deputy(t)
+  const outputs = [addJob('adapter', 10).output, addJob('other', 10).output]
+  await retention().checkRequest('POST', '/v1/jobs', reading('other', join(root, 'results/next')))
+  const running = retention()
+  await running.checkRequest('POST', '/v1/services', serving([{ name: 'lora', path: 'job:adapter' }]))
+  await running.review()
+  node.services.push(serviceOf({}))
+  node.now += 30 * DAY_MS
+  t.like(await retention().review(), { isBusy: true, unfinished: [{ kind: 'service', id: 'chat' }] })
+  t.deepEqual(outputs.map(existsSync), [true, false])
+  node.services = []
+  t.false((await retention().review()).isBusy)
+  await retention().review()
+  t.deepEqual(outputs.map(existsSync), [false, false])
+})
+
+for (const [state, fields, sizes] of [
+  ['at zero replicas', {}, [10, 20]],
+  ['with an old replica', { state: 'ready', replicas: [{ generation: 1 }, { generation: 2 }] }, [10, 20]],
+  ['after a rollback', { state: 'ready', replicas: [{ generation: 2 }], takenBack: 'exit code 1' }, [10, 20]],
+  ['after an update', { state: 'ready', replicas: [{ generation: 2 }] }, [20]]
+] as const)
+  test(`a service keeps the uploads that it needs ${state}, until it is stopped`, async (t) => {
+    const { root, node, retention } = await deputy(t)
+    const store = new SnapshotStore(root)
+    await store.open()
+    for (const maxBytes of [10, 20]) {
+      await retention().checkRequest('POST', '/v1/services', serving())
+      await store.receive(joinFiles([{ path: '/dev/zero', maxBytes }], await store.begin(project(maxBytes))))
+      await store.submit(async () => ({ owner: '/v1/services/chat' }))
+    }
+    node.services.push(serviceOf(fields))
+    node.now = Date.now()
+    const kept = (): number[] => globSync(join(root, 'cache/*')).map((file) => statSync(file).size)
+    await retention()
+      .admit({ copyBytes: QUOTA_BYTES, files: {} })
+      .catch(() => {})
+    t.deepEqual(
+      kept().toSorted((a, b) => a - b),
+      [...sizes]
+    )
+    node.services = []
+    await retention().review()
+    t.deepEqual(kept(), [])
+  })

@@ -16,7 +16,7 @@ import { deleteFolder } from '../../machine/privileged/host/remove-folder.ts'
 import { bytes } from '../format/units.ts'
 import type { ApiClient } from '../http/client.ts'
 import { SnapshotStore } from '../remote/snapshot-store.ts'
-import { partsOf, type Submission } from '../remote/submission.ts'
+import { isService, partsOf, type Submission } from '../remote/submission.ts'
 import { type Collected, type Footprint, SUBMISSION } from '../remote/wire.ts'
 import { type Ledger, type Result, withLedger } from './ledger.ts'
 import { collectAdvice, deletedError } from './retention-text.ts'
@@ -27,6 +27,7 @@ const KEEP_MS = 14 * DAY_MS
 const REPORT_DELETED_MS = 14 * DAY_MS
 /** A submission counts as running for this long, because the node lists it only after packing its files. */
 const SUBMISSION_MS = 600_000
+const NO_UPLOAD: Footprint = { copyBytes: 0, files: {} }
 
 export interface RetentionOptions {
   client: ApiClient
@@ -54,7 +55,7 @@ export class Retention {
   readonly #work: NodeWork
   readonly #now: () => number
   readonly #queue = new Queue()
-  /** The latest submission to each folder that the node has not listed yet. */
+  /** The latest submission to each folder, or of each service, that the node has not listed yet. */
   readonly #submittedAt = new Map<string, number>()
 
   constructor(options: RetentionOptions) {
@@ -78,6 +79,7 @@ export class Retention {
       const due = folders.filter(({ deletesAt, isInUse }) => deletesAt <= now && !isInUse)
       for (const folder of due) await this.#delete(folder, ledger, save)
       if (due.length > 0) await this.#sweepSnapshots()
+      await this.#freeStoppedServices(ledger, all)
       const deletions = folders.filter((folder) => !due.includes(folder)).map((folder) => deletionTime(folder, now))
       return {
         isBusy: await this.#isBusy(all),
@@ -92,7 +94,7 @@ export class Retention {
   }
 
   /** Makes room for an upload. Call it before the snapshots are claimed. @throws DeputyError full */
-  async admit(upload: Footprint = { copyBytes: 0, files: {} }): Promise<void> {
+  async admit(upload = NO_UPLOAD): Promise<void> {
     const { root, quotaBytes, usedBytes } = this.#options
     const store = new SnapshotStore(root)
     const fits = async (): Promise<boolean> => (await usedBytes()) + store.spaceFor(upload).addedBytes <= quotaBytes
@@ -137,6 +139,7 @@ export class Retention {
   async checkRequest(method: string, path: string, body: string): Promise<void> {
     if (SUBMISSION.test(`${method} ${path}`)) return await this.#noteSubmission(JSON.parse(body) as Submission)
     const id = workAt(path)
+    if (id?.kind === 'service' && method === 'DELETE') this.#submittedAt.delete(keyOf(id))
     if (id === undefined || (id.kind === 'job' && !/\/(?:result|files?)$/.test(path))) return
     await this.#change(async (ledger) => await this.#checkKept(id, ledger))
   }
@@ -152,15 +155,33 @@ export class Retention {
       .flatMap(({ job, map }) => [...(job.data ?? []).map(({ path = '' }) => path), ...(map?.inputs ?? [])])
       .flatMap((address) => jobInAddress(address) ?? [])
     await this.#change(async (ledger) => {
+      const needed = isService(submission) ? this.#noteService(ledger, submission.name) : ledger.needed
       for (const reference of [...inputs, ...(submission.after ?? [])]) {
         // The node explains an invalid name when it gets the submission.
         const id = await this.#work.named(reference, JOB_PATTERN.test(reference)).catch(() => undefined)
         if (id === undefined) continue
         if (inputs.includes(reference)) await this.#checkKept(id, ledger)
-        if (!ledger.needed.includes(keyOf(id))) ledger.needed.push(keyOf(id))
+        if (!needed.includes(keyOf(id))) needed.push(keyOf(id))
       }
       if (submission.output !== undefined) this.#submittedAt.set(this.#folderOf(submission.output), this.#now())
     })
+  }
+
+  /** Returns the service's own list of needed results: it may run for months, and must not keep those of other work. */
+  #noteService(ledger: Ledger, name: string): string[] {
+    const key = keyOf({ kind: 'service', id: name })
+    this.#submittedAt.set(key, this.#now())
+    ledger.services ??= {}
+    ledger.services[key] ??= []
+    return ledger.services[key]
+  }
+
+  /** A service has no result, with which its uploads would be deleted. */
+  async #freeStoppedServices({ services = {} }: Ledger, all: readonly Work[]): Promise<void> {
+    const listed = all.map(keyOf)
+    const stopped = Object.keys(services).filter((key) => !listed.includes(key) && !this.#submittedAt.has(key))
+    if (stopped.length > 0) await this.#sweepSnapshots(NO_UPLOAD)
+    for (const key of stopped) delete services[key]
   }
 
   async #isBusy(all: readonly Work[]): Promise<boolean> {
@@ -185,11 +206,16 @@ export class Retention {
     for (const work of all) await record(ledger, work)
     const byFolder = Map.groupBy(all, ({ output }) => this.#folderOf(output))
     for (const [name, at] of this.#submittedAt)
-      if (now > at + SUBMISSION_MS || byFolder.get(name)?.some(({ endedAt = Infinity }) => endedAt >= at))
+      if (
+        now > at + SUBMISSION_MS ||
+        listed.has(name) ||
+        byFolder.get(name)?.some(({ endedAt = Infinity }) => endedAt >= at)
+      )
         this.#submittedAt.delete(name)
     const mayRead = ({ endedAt, isResumable }: Work): boolean =>
       endedAt === undefined || (isResumable && now < endedAt + KEEP_MS)
-    const hasReaders = this.#submittedAt.size > 0 || all.some(mayRead)
+    const hasReaders = this.#submittedAt.size > 0 || all.some((work) => work.kind !== 'service' && mayRead(work))
+    const needed = [...(hasReaders ? ledger.needed : []), ...Object.values(ledger.services ?? {}).flat()]
     const names = (await readdir(join(this.#options.root, 'results')).catch(unlessMissing)) ?? []
     ledger.strays = Object.fromEntries(
       names
@@ -204,8 +230,7 @@ export class Retention {
         .filter((one) => one.deletedAt === undefined)
       if (name === '' || (results.length === 0 && !names.includes(name))) return []
       const isInUse =
-        this.#submittedAt.has(name) ||
-        work.some((each) => each.endedAt === undefined || (hasReaders && ledger.needed.includes(keyOf(each))))
+        this.#submittedAt.has(name) || work.some((each) => each.endedAt === undefined || needed.includes(keyOf(each)))
       const isCollected = stray?.isCollected ?? !results.some(isUncollected)
       const endedAt = Math.max(stray?.seenAt ?? 0, ...work.map((each) => each.endedAt ?? now))
       const isSpare =

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { planNotes, type PlanRow } from '../job-text/plan.ts'
-import { withHost } from './commands.ts'
+import { runsOnHost, withHost } from './commands.ts'
 
 test('suggested commands name the host, unless they are for the owner of a provider', (t) => {
   t.is(withHost('`swarm ps`, `swarm peers`', 'lab'), '`swarm --on lab ps`, `ssh lab swarm peers`')
@@ -28,4 +28,13 @@ test('a plan says that the job depends on the host, not on the laptop', (t) => {
   }
   const aboutFiles = 'sending tools from this machine with the job'
   t.is(withHost(aboutFiles, 'lab'), aboutFiles)
+})
+
+test('SWARM_ON applies to services, but not to the subcommands about this machine', (t) => {
+  for (const command of ['serve', 'serve stop', 'serve key add']) t.true(runsOnHost(command, 'lab', false), command)
+  for (const command of ['serve join', 'serve leave', 'serve schema']) {
+    t.false(runsOnHost(command, 'lab', false), command)
+    t.throws(() => runsOnHost(command, 'lab', true), { message: /does not apply/ })
+  }
+  t.is(withHost('swarm serve show a, swarm serve join b', 'lab'), 'swarm --on lab serve show a, swarm serve join b')
 })

@@ -15,7 +15,7 @@ import { plain } from '../format/text.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { HandoverJob } from '../schema/deputy.ts'
 import { warn } from '../terminal/output.ts'
-import { type Job, partsOf, type Submission } from './submission.ts'
+import { isService, type Job, partsOf, type Submission } from './submission.ts'
 import { UnsupportedOnHostError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
@@ -140,7 +140,7 @@ export class LocalRules {
  */
 export async function findObstacle(node: ApiClient, body: Submission, isChosen: boolean): Promise<string | undefined> {
   const jobs = partsOf(body).map(({ job }) => job as HandoverJob)
-  return (await responseJson(node.deputy.check.$post({ json: { jobs, isChosen } }))).reason
+  return (await responseJson(node.deputy.check.$post({ json: { jobs, isChosen, isService: isService(body) } }))).reason
 }
 
 /**

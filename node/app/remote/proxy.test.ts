@@ -132,3 +132,12 @@ test("the host is checked against the command's own `only` setting, such as SWAR
   t.is(await send('POST', '/v1/jobs', job), 200)
   t.like(checked, [{ only: 'mine' }])
 })
+
+test('a service with `fineTuning` is refused before any of it is sent', async (t) => {
+  const { proxy, send } = await deputy(t)
+  const service = { name: 'chat', replicas: 1, job: { command: ['true'] }, dir: '', env: {} }
+  t.is(await send('POST', '/v1/services', { ...service, tuning: {} }), 500)
+  t.regex(describeFailure(proxy.failure).hint, /swarm finetune/)
+  t.false(proxy.hasSent)
+  t.is(await send('POST', '/v1/services', service), 200)
+})

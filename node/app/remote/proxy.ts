@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { checkResultFolder } from '../../core/disk/folder.ts'
+import { localTimeZone } from '../../core/offering/wall-clock.ts'
 import { DeputyErrorCode } from '../../deputies/errors.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { secretsOfCommit } from '../../files/archive/secret-search.ts'
@@ -29,7 +30,7 @@ import type { NeededLogins } from './needed-logins.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
 import { footprintOf } from './snapshot-store.ts'
-import { partsOf, type Submission } from './submission.ts'
+import { isService, partsOf, type Submission } from './submission.ts'
 import { UnsupportedOnHostError, Upload } from './upload.ts'
 import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
@@ -203,6 +204,7 @@ export class HostProxy {
     this.followCommand = undefined
     // The jobs of workloads notify nobody.
     if ('source' in body) rules.applyNotifySetting(body)
+    if (isService(body)) body.timeZone = localTimeZone()
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {
       const localRule = await rules.only()

@@ -30,7 +30,8 @@ export const HandoverSchema = z.object({
       notify: z.array(z.string()).optional()
     })
   ),
-  isChosen: z.boolean().optional().describe('the work must go to the deputy, so check only whether it may')
+  isChosen: z.boolean().optional().describe('the work must go to the deputy, so check only whether it may'),
+  isService: z.boolean().optional().describe('the jobs are replicas, which must not need money even then')
 })
 
 export const ObstacleSchema = z.object({

@@ -1,5 +1,6 @@
 /** Schemas of requests about services. */
 import * as z from 'zod'
+import { isTimeZone } from '../../core/offering/wall-clock.ts'
 import { MAX_REPLICAS } from '../../jobs/fields/replicas.ts'
 import { TuningEngine } from '../../workloads/serving/setup.ts'
 import { warmHours } from '../../jobs/fields/kinds.ts'
@@ -33,6 +34,11 @@ export const ServiceSubmitSchema = z.strictObject({
   warm: apiSchema(warmHours)
     .refine((text) => warmHours.read?.(text) !== undefined, `must be ${warmHours.accepted}`)
     .optional(),
+  timeZone: z
+    .string()
+    .refine(isTimeZone, 'must be a time zone that this node knows, like Europe/Berlin')
+    .optional()
+    .describe("the time zone of `warm`; default: the node's"),
   replicas: Replicas,
   mayPause: z.boolean().optional(),
   dir: PackedFolder,

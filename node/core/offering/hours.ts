@@ -2,6 +2,7 @@
  * The hours in which a machine is offered, in its local time: `22-8`, `mon,wed,fri 8-12`, or `mon-fri 18-8, sat-sun`. A
  * range that passes midnight belongs to the day on which it begins.
  */
+import { timestampOf, wallClockAt } from './wall-clock.ts'
 
 /** What `parseHours` accepts, for messages. */
 export const HOURS =
@@ -83,10 +84,11 @@ export interface HoursView {
 /**
  * Compares timestamps rather than local clock readings, so that the schedule is correct across daylight saving changes:
  * `22-8` lasts 9 hours on one spring night, and 11 on one autumn night.
+ * @param timeZone default: this machine's
  */
-export function hoursAt(ranges: readonly HourRange[], nowAt: number): HoursView {
+export function hoursAt(ranges: readonly HourRange[], nowAt: number, timeZone?: string): HoursView {
   if (ranges.length === 0) return { isOpen: true }
-  const spans = spansAround(ranges, nowAt)
+  const spans = spansAround(ranges, nowAt, timeZone)
   const current = spans.filter(({ beginsAt, endsAt }) => beginsAt <= nowAt && nowAt < endsAt)
   if (current.length === 0) {
     const next = Math.min(...spans.flatMap(({ beginsAt }) => (beginsAt > nowAt ? [beginsAt] : [])))
@@ -95,28 +97,35 @@ export function hoursAt(ranges: readonly HourRange[], nowAt: number): HoursView 
   let untilAt = nowAt
   // Merge adjacent ranges: `22-24, 0-8` ends at 8.
   for (const { beginsAt, endsAt } of spans) if (beginsAt <= untilAt) untilAt = Math.max(untilAt, endsAt)
-  const horizonAt = localTime(nowAt, HORIZON_DAYS - 1, 0)
+  const horizonAt = localTime(nowAt, HORIZON_DAYS - 1, 0, timeZone)
   return untilAt >= horizonAt ? { isOpen: true } : { isOpen: true, untilAt }
 }
 
 /** The schedule's intervals up to the horizon, sorted by start. Includes yesterday's, which may still be open. */
-function spansAround(ranges: readonly HourRange[], nowAt: number): Array<{ beginsAt: number; endsAt: number }> {
+function spansAround(
+  ranges: readonly HourRange[],
+  nowAt: number,
+  timeZone?: string
+): Array<{ beginsAt: number; endsAt: number }> {
   const offsets = Array.from({ length: HORIZON_DAYS + 1 }, (_, index) => index - 1)
   return offsets
     .flatMap((offset) => {
-      const day = new Date(localTime(nowAt, offset, 0)).getDay()
+      const day = wallClockAt(localTime(nowAt, offset, 0, timeZone), timeZone).getUTCDay()
       return ranges
         .filter(({ days }) => days.includes(day))
         .map(({ fromMinute, toMinute }) => ({
-          beginsAt: localTime(nowAt, offset, fromMinute),
-          endsAt: localTime(nowAt, offset, toMinute)
+          beginsAt: localTime(nowAt, offset, fromMinute, timeZone),
+          endsAt: localTime(nowAt, offset, toMinute, timeZone)
         }))
     })
     .toSorted((a, b) => a.beginsAt - b.beginsAt)
 }
 
 /** The timestamp of a local minute of the day, `dayOffset` days after the day of `nowAt`. */
-function localTime(nowAt: number, dayOffset: number, minute: number): number {
-  const now = new Date(nowAt)
-  return new Date(now.getFullYear(), now.getMonth(), now.getDate() + dayOffset, 0, minute).getTime()
+function localTime(nowAt: number, dayOffset: number, minute: number, timeZone?: string): number {
+  const now = wallClockAt(nowAt, timeZone)
+  return timestampOf(
+    Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() + dayOffset, 0, minute),
+    timeZone
+  )
 }

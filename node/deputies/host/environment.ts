@@ -63,6 +63,8 @@ export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' |
       SWARM_DATA_DIR: `${BUILD_FOLDER}/node`,
       SWARM_NAME: 'deputy',
       SWARM_OFFER: 'false',
+      // The sandbox does not show its limit.
+      SWARM_DEPUTY_MEMORY_MIB: String(config.deputyMemoryMib),
       SWARM_PROFILE: config.profile,
       SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
       SWARM_BOOTSTRAP: [

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { needsOf } from '../../../protocol/requester/_script.ts'
 import { unitOf } from '../../../protocol/simulate/scenario.ts'
-import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
+import { type CheckedJob, findDrawback, findRefusal, findUnpayable } from './obstacles.ts'
 
 const DEPUTY = {
   host: { peer: 'tower', name: 'tower' },
@@ -100,6 +100,7 @@ for (const [name, job, node, expected] of [
 ] as const)
   test(`whether a job is better off here: ${name}`, async (t) => {
     const reason = await findDrawback(nodeWith(node), jobWith(job))
+    t.is((await findUnpayable(nodeWith(node), jobWith(job))) !== undefined, expected?.source === 'money', 'a service')
     if (expected === undefined) t.is(reason, undefined)
     else t.regex(reason ?? '', expected)
   })

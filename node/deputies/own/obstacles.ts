@@ -11,6 +11,8 @@ import type { DeputyView } from './schema.ts'
 import { findBlockedWebhook, needsThisMachine } from './webhooks.ts'
 import { areEnough } from '../../../protocol/fit/advert.ts'
 
+const NO_MONEY = 'a deputy cannot spend money'
+
 export interface CheckedJob {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>
   command: string[]
@@ -47,12 +49,7 @@ export function findRefusal(
 export async function findDrawback(node: Node, job: CheckedJob): Promise<string | undefined> {
   const { needs } = job
   if (needs.forget === true) return "your deputy's host would keep a copy despite --forget"
-  const { only: setting, defaultRule, contacts } = node.people
-  const rule =
-    job.only === undefined ? (defaultRule ?? parseRule(setting || ANYONE)) : parseRule(node.people.storedRule(job.only))
-  const rules: AudienceRule[] = rule === undefined ? [] : [rule]
-  const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
-  const allowed = providers.filter(({ peer, poolOf }) => isInAudience(contacts, rules, poolOf ?? peer))
+  const { allowed, usable } = await findProviders(node, job)
   const self = allowed.find((provider) => provider.self)
   if (
     self !== undefined &&
@@ -61,18 +58,47 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
     hasFreeGpus(node, needs.totalGpus ?? needs.gpus.count)
   )
     return "this machine's own GPU is free for it"
-  const joined = new Set(node.tokens.view.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
-  const isPooled = ({ pool, poolOf }: ProviderListing): boolean => pool !== undefined || poolOf !== undefined
-  const ofFriends = new Set(Object.keys(contacts.friendsProviders ?? {}))
-  const hasToken = ({ peer }: ProviderListing): boolean => joined.has(peer) || ofFriends.has(peer)
-  const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !hasToken(provider))
   if (!areEnough(needs, advertsOf(usable))) {
     if (allowed.some(isPooled)) return 'it needs a pool'
-    if (allowed.some(({ peer }) => joined.has(peer))) return 'it needs a machine of your join tokens'
-    if (allowed.some(hasToken)) return "it needs a machine of a friend's join tokens"
+    if (allowed.some((provider) => isOfOwnToken(node, provider))) return 'it needs a machine of your join tokens'
+    if (allowed.some((provider) => isOfFriendsToken(node, provider)))
+      return "it needs a machine of a friend's join tokens"
     if (self !== undefined) return 'it needs this machine as a provider'
   }
-  return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined
+  return (await needsMoney(node, job, usable)) ? NO_MONEY : undefined
+}
+
+/** A service that cannot get its providers has no time limit that would end it. Returns a clause too. */
+export async function findUnpayable(node: Node, job: CheckedJob): Promise<string | undefined> {
+  const { usable } = await findProviders(node, job)
+  return (await needsMoney(node, job, usable)) ? NO_MONEY : undefined
+}
+
+/** The providers that the job allows, and those of them that a deputy can use. */
+async function findProviders(node: Node, job: CheckedJob): Promise<Record<'allowed' | 'usable', ProviderListing[]>> {
+  const { only: setting, defaultRule, contacts } = node.people
+  const rule =
+    job.only === undefined ? (defaultRule ?? parseRule(setting || ANYONE)) : parseRule(node.people.storedRule(job.only))
+  const rules: AudienceRule[] = rule === undefined ? [] : [rule]
+  const { providers } = await node.providers({ ...job.needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
+  const allowed = providers.filter(({ peer, poolOf }) => isInAudience(contacts, rules, poolOf ?? peer))
+  const usable = allowed.filter(
+    (provider) =>
+      !provider.self && !isPooled(provider) && !isOfOwnToken(node, provider) && !isOfFriendsToken(node, provider)
+  )
+  return { allowed, usable }
+}
+
+function isPooled({ pool, poolOf }: ProviderListing): boolean {
+  return pool !== undefined || poolOf !== undefined
+}
+
+function isOfOwnToken({ tokens }: Node, { peer }: ProviderListing): boolean {
+  return tokens.view.some(({ machines }) => machines.some((machine) => machine.peer === peer))
+}
+
+function isOfFriendsToken({ people }: Node, { peer }: ProviderListing): boolean {
+  return Object.hasOwn(people.contacts.friendsProviders ?? {}, peer)
 }
 
 function advertsOf(providers: readonly ProviderListing[]): Array<ProviderListing['advert']> {

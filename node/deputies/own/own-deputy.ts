@@ -12,7 +12,7 @@ import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import type { HostRequest, HostResponse } from '../wire.ts'
 import { askHost, type HostReply } from './host-request.ts'
 import { askOffer, findHost, findOffers } from './hosts.ts'
-import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
+import { type CheckedJob, findDrawback, findRefusal, findUnpayable } from './obstacles.ts'
 import type { DeputyView, Host, HostOffer, LoggedOutHost, LoginAnswers } from './schema.ts'
 import { expiryWarnings, lossWarning, lostWork } from './warnings.ts'
 import { OLDEST_RELEASE } from '../../core/release.ts'
@@ -118,11 +118,12 @@ export class OwnDeputy {
    * @param isChosen they must go to the deputy, so only a prohibition counts
    * @throws DeputyError
    */
-  async findObstacle(jobs: readonly CheckedJob[], isChosen: boolean): Promise<string | undefined> {
+  async findObstacle(jobs: readonly CheckedJob[], isChosen: boolean, isService = false): Promise<string | undefined> {
     const deputy = this.#chosen()
     const refusal = jobs.map((job) => findRefusal(this.#node, deputy, job)).find(Boolean)
-    if (refusal !== undefined || isChosen) return refusal
-    return (await Promise.all(jobs.map(async (job) => await findDrawback(this.#node, job)))).find(Boolean)
+    if (refusal !== undefined || (isChosen && !isService)) return refusal
+    const find = isChosen ? findUnpayable : findDrawback
+    return (await Promise.all(jobs.map(async (job) => await find(this.#node, job)))).find(Boolean)
   }
 
   /** Has the host create the deputy. The caller has obtained the user's consent. @throws DeputyError */

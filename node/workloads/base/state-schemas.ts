@@ -1,5 +1,6 @@
 /** The shapes of workloads' state files. They require only what every release has written. */
 import * as z from 'zod'
+import { isTimeZone } from '../../core/offering/wall-clock.ts'
 import { all } from '../../core/schema.ts'
 import { parseState } from '../../core/state/parse.ts'
 
@@ -16,6 +17,7 @@ const SCHEMAS: Readonly<Record<string, z.ZodType>> = {
     replicas: z.number().or(Fields),
     ...all(z.number(), 'port', 'generation'),
     warm: Text.optional(),
+    timeZone: Text.refine(isTimeZone).optional(),
     usedHours: z.array(z.number()).optional()
   }),
   'study.json': Run.extend({ job: Job, plan: z.object({ space: Fields, searcher: Fields }) }),

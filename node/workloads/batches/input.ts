@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { TextFileError } from '../../core/disk/text-file.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { memberOf } from '../serving/gateway/json-member.ts'
-import { MAX_BODY_BYTES } from '../serving/gateway/question.ts'
+import { MAX_BODY_BYTES } from '../base/body-limits.ts'
 import type { BatchError } from './batch.ts'
 import { type Line, textLinesOf } from './lines.ts'
 

@@ -4,6 +4,7 @@ import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { limitHeaders, type Refusal } from '../base/api-errors.ts'
+import { bodyLimits } from '../base/body-limits.ts'
 import type { KeyPlanSchema, KeySchema } from './schema.ts'
 
 /** The retry delay for a client with too many concurrent requests. */
@@ -23,12 +24,9 @@ export interface KeyRecord extends z.infer<typeof KeySchema> {
   day?: WindowUsage
 }
 
-/** The memory limit for one guest's request bodies: a quarter of the total limit. */
-const MAX_BODIES_BYTES = 128 * 1024 * 1024
-
 export class Guest {
   /** The memory quota for this guest's request bodies, in bytes. */
-  readonly bodies = new Semaphore(MAX_BODIES_BYTES)
+  readonly bodies = new Semaphore(bodyLimits().guestBytes)
   readonly record: KeyRecord
   readonly #now: () => number
   readonly #onUse: () => void

@@ -40,7 +40,7 @@ export const ServiceSchema = WorkloadSchema.extend({
   reason: z.string().optional().describe('with autoscaling: why this many replicas are wanted'),
   warm: z
     .object({
-      hours: z.string().describe("the hours of `--warm`, in the local time of the service's node"),
+      hours: z.string().describe('the hours of `--warm`, in the time zone of the machine that submitted it'),
       hoursPerWeek: z.number().describe('how long that keeps a replica; with `auto`, as learned so far'),
       isOpen: z.boolean().describe('whether this is a warm hour'),
       untilAt: Count.optional().describe('when that changes')

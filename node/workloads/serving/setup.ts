@@ -23,6 +23,8 @@ export interface ServicePlan extends ReplicaSetPlan {
   idleMs?: number | undefined
   /** Autoscaling from zero: the hours in which a replica is kept ready, or `auto`. */
   warm?: string | undefined
+  /** The zone of those hours, if its user is on another machine. Default: this machine's. */
+  timeZone?: string | undefined
   /** When the service scales to zero. Default: it runs until the user stops it. */
   endsAt?: number | undefined
   /** Absent if its model cannot be fine-tuned. */

@@ -36,7 +36,7 @@ export function deputyRoutes({ deputy }: ApiContext) {
       c.json({ hosts: await deputy.offers(c.req.valid('query')) })
     )
     .post('/check', accept('json', HandoverSchema), async (c) => {
-      const { jobs, isChosen = false } = c.req.valid('json')
-      return c.json({ reason: await deputy.findObstacle(jobs, isChosen) })
+      const { jobs, isChosen = false, isService } = c.req.valid('json')
+      return c.json({ reason: await deputy.findObstacle(jobs, isChosen, isService) })
     })
 }

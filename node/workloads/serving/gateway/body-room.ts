@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http'
 import { Semaphore } from '../../../core/semaphore.ts'
 import type { Refusal } from '../../base/api-errors.ts'
-import { readBufferedBody, readRequestBody, MAX_BODY_BYTES } from './question.ts'
+import { bodyLimits, MAX_BODY_BYTES } from '../../base/body-limits.ts'
+import { readBufferedBody, readRequestBody } from './question.ts'
 
-const MAX_BYTES = 512 * 1024 * 1024
 const MAX_WAIT_MS = 10_000
 /** The timeout for receiving a body, since other requests may be waiting for its memory. */
 const BODY_TIMEOUT_MS = 300_000
@@ -16,7 +16,7 @@ export interface HeldBody {
 }
 
 export class BodyMemoryBudget {
-  readonly #total = new Semaphore(MAX_BYTES)
+  readonly #total = new Semaphore(bodyLimits().totalBytes)
 
   /** @param callerQuota the caller's own memory quota, if it may not use the whole budget */
   async read(

@@ -4,7 +4,7 @@ import { tryParseJsonObject } from '../../../core/text/json.ts'
 import type { Refusal } from '../../base/api-errors.ts'
 import type { Backend } from './backend.ts'
 import { withMember } from './json-member.ts'
-import { MAX_BODY_BYTES } from './question.ts'
+import { MAX_BODY_BYTES } from '../../base/body-limits.ts'
 
 const API_PATH = /\/(chat\/completions|responses|messages)\/?(?:\?|$)/
 const JsonFormat = z.object({ type: z.enum(['json_schema', 'json_object']) })

@@ -6,9 +6,8 @@ import type { Refusal } from '../../base/api-errors.ts'
 import { eachPart } from './each-part.ts'
 import { withMember } from './json-member.ts'
 import type { InferenceBody } from './meter.ts'
+import { MAX_BODY_BYTES } from '../../base/body-limits.ts'
 
-/** Enough for many images in a prompt, and for anything that OpenAI's API accepts. */
-export const MAX_BODY_BYTES = 64 * 1024 * 1024
 const BRACE = 0x7b
 
 /** Returns the body if all of it arrived with the headers, as most do. Returns undefined if more data is pending. */

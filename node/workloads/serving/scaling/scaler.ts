@@ -17,7 +17,7 @@ export interface Successor {
 export interface ScalerOptions {
   plan: () => Pick<
     ServiceSetup,
-    'replicas' | 'targetRequests' | 'maxRequests' | 'idleMs' | 'hasAnswered' | 'warm' | 'usedHours'
+    'replicas' | 'targetRequests' | 'maxRequests' | 'idleMs' | 'hasAnswered' | 'warm' | 'usedHours' | 'timeZone'
   >
   /** The mean number of concurrent requests since the last call. */
   takeRequests: () => number
@@ -131,7 +131,7 @@ export class Scaler {
     const requests = takeRequests() + held()
     this.#requests = [...this.#requests, requests].slice(-LOAD_WINDOW_S)
     // Learn without `--warm auto` too, so that it works from the day on which it is added.
-    const usedHours = requests > 0 && rangeOf(plan()).min === 0 && withUsedHour(plan().usedHours, wallNow())
+    const usedHours = requests > 0 && rangeOf(plan()).min === 0 && withUsedHour(plan(), wallNow())
     if (usedHours) onUsedHours(usedHours)
     this.#decide()
   }

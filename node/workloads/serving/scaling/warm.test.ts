@@ -2,7 +2,7 @@ import test from 'ava'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/text/duration.ts'
 import { setUp, until } from '../_set-up.ts'
 import { replay, type ReplayResult, type ServiceTrace } from './_replay.ts'
-import { warmHoursPerWeek } from './warm.ts'
+import { WarmHours, warmHoursPerWeek, withUsedHour } from './warm.ts'
 
 const MONDAY_AT = new Date(2026, 0, 5).getTime()
 
@@ -31,6 +31,16 @@ test('auto keeps an hour warm for a week after its last request', (t) => {
     [7, 9.9]
   ])
   t.is(nextWeek.cold, 1)
+})
+
+test("the hours are those of the user's time zone", (t) => {
+  const at = (time: string): number => Date.parse(`2026-01-05T${time}+05:45`)
+  const timeZone = 'Asia/Kathmandu'
+  const hours = new WarmHours()
+  t.deepEqual(hours.at({ warm: 'mon 2-9', timeZone }, at('01:00')), { isOpen: false, untilAt: at('02:00') })
+  t.true(hours.at({ warm: 'mon 2-9', timeZone: 'Asia/Tokyo' }, at('01:00')).isOpen, 'after an update from elsewhere')
+  const usedHours = withUsedHour({ timeZone }, at('09:50'))
+  t.deepEqual(hours.at({ warm: 'auto', usedHours, timeZone }, at('09:05')), { isOpen: true, untilAt: at('10:00') })
 })
 
 test('overlapping hours count once', (t) => {

@@ -1,5 +1,6 @@
-/** Predictive scaling (`--warm`): the hours in which a service keeps a replica ready, in this machine's local time. */
+/** Predictive scaling (`--warm`): the hours in which a service keeps a replica ready, in its user's local time. */
 import { type HourRange, hoursAt, type HoursView, parseHours } from '../../../core/offering/hours.ts'
+import { wallClockAt } from '../../../core/offering/wall-clock.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/text/duration.ts'
 import type { ServiceSetup } from '../setup.ts'
 
@@ -10,13 +11,13 @@ const MAX_LEAD_MS = 15 * MINUTE_MS
 const EVERY_DAY = [0, 1, 2, 3, 4, 5, 6]
 const WEEK_MINUTES = 7 * 24 * 60
 
-export type WarmPlan = Pick<ServiceSetup, 'warm' | 'usedHours'>
+export type WarmPlan = Pick<ServiceSetup, 'warm' | 'usedHours' | 'timeZone'>
 
 /** Records a request. Returns undefined if its hour is already known, so that there is at most one write per hour. */
-export function withUsedHour(usedHours: readonly number[] = [], requestAt: number): number[] | undefined {
-  const hourAt = new Date(requestAt).setMinutes(0, 0, 0)
+export function withUsedHour({ usedHours = [], timeZone }: WarmPlan, requestAt: number): number[] | undefined {
+  const hourAt = startOfHour(requestAt, timeZone)
   if (usedHours.includes(hourAt)) return undefined
-  return [...usedHours.filter((at) => hourOf(at) !== hourOf(hourAt)), hourAt]
+  return [...usedHours.filter((at) => hourOf(at, timeZone) !== hourOf(hourAt, timeZone)), hourAt]
 }
 
 /** The warm hours of a week, as far as they are known now. */
@@ -32,15 +33,15 @@ export function warmHoursPerWeek(plan: WarmPlan, nowAt: number): number {
 export class WarmHours {
   #cached: (WarmPlan & { hours: HoursView; fromAt: number; toAt: number }) | undefined
 
-  at({ warm, usedHours }: WarmPlan, nowAt: number): HoursView {
+  at({ warm, usedHours, timeZone }: WarmPlan, nowAt: number): HoursView {
     if (warm === undefined) return { isOpen: false }
     const cached = this.#cached
-    if (cached?.warm === warm && cached.usedHours === usedHours && cached.fromAt <= nowAt && nowAt < cached.toAt)
-      return cached.hours
-    const ranges = rangesOf({ warm, usedHours }, nowAt)
-    const hours = ranges.length === 0 ? { isOpen: false } : hoursAt(ranges, nowAt)
-    const toAt = Math.min(hours.untilAt ?? Infinity, new Date(nowAt).setMinutes(60, 0, 0))
-    this.#cached = { warm, usedHours, hours, fromAt: nowAt, toAt }
+    const isSamePlan = cached?.warm === warm && cached.usedHours === usedHours && cached.timeZone === timeZone
+    if (isSamePlan && cached.fromAt <= nowAt && nowAt < cached.toAt) return cached.hours
+    const ranges = rangesOf({ warm, usedHours, timeZone }, nowAt)
+    const hours = ranges.length === 0 ? { isOpen: false } : hoursAt(ranges, nowAt, timeZone)
+    const toAt = Math.min(hours.untilAt ?? Infinity, startOfHour(nowAt, timeZone) + HOUR_MS)
+    this.#cached = { warm, usedHours, timeZone, hours, fromAt: nowAt, toAt }
     return hours
   }
 
@@ -52,9 +53,12 @@ export class WarmHours {
 }
 
 /** Empty if no hour is warm. */
-function rangesOf({ warm, usedHours = [] }: WarmPlan, nowAt: number): HourRange[] {
+function rangesOf({ warm, usedHours = [], timeZone }: WarmPlan, nowAt: number): HourRange[] {
   if (warm === 'auto')
-    return usedHours.filter((at) => nowAt - at < MEMORY_MS).map((at) => dailyRange(hourOf(at), hourOf(at) + 1))
+    return usedHours
+      .filter((at) => nowAt - at < MEMORY_MS)
+      .map((at) => hourOf(at, timeZone))
+      .map((hour) => dailyRange(hour, hour + 1))
   const ranges = warm === undefined ? undefined : parseHours(warm)
   return ranges?.length === 0 ? [dailyRange(0, 24)] : (ranges ?? [])
 }
@@ -63,6 +67,10 @@ function dailyRange(fromHour: number, toHour: number): HourRange {
   return { days: EVERY_DAY, fromMinute: fromHour * 60, toMinute: toHour * 60 }
 }
 
-function hourOf(at: number): number {
-  return new Date(at).getHours()
+function hourOf(at: number, timeZone: string | undefined): number {
+  return wallClockAt(at, timeZone).getUTCHours()
+}
+
+function startOfHour(at: number, timeZone: string | undefined): number {
+  return at - (wallClockAt(at, timeZone).getTime() % HOUR_MS)
 }
