@@ -1,4 +1,7 @@
-/** Runs the escapes of the threat model in a deputy's sandbox, which must stop them all. */
+/**
+ * Runs the escapes of the threat model in a deputy's sandbox, which must stop them all. Those of its guests need several
+ * nodes, and are in `testnet/deputies/guest-escapes.system.test.ts`.
+ */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -89,7 +89,7 @@ async function sendChatRequest(
   return { firstMs, isWhole: text.includes(DONE_EVENT), saysWhy: text.includes(ERROR_EVENT_PREFIX) }
 }
 
-async function alternate({
+export async function alternate({
   targets,
   rounds,
   chars,

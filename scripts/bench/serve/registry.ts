@@ -32,6 +32,10 @@ export const SERVE_BENCHES: Entry[] = [
     load: async () => (await import('./first-token.ts')).bench
   },
   {
+    names: ['first_token_through_host_ms'],
+    load: async () => (await import('./through-host.ts')).bench
+  },
+  {
     names: ['decision_to_scale_s', 'failed_after_lost_provider'],
     load: async () => (await import('./loss.ts')).bench
   },
