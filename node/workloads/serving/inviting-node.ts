@@ -2,15 +2,20 @@
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
+import { unlessAborted } from '../../core/shared-work.ts'
 import type { Invitation } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { Connections, type ReplicaRequest } from '../base/replicas/connections.ts'
+import { Connections, isConnectionLimitError, type ReplicaRequest } from '../base/replicas/connections.ts'
+import { modelsIn } from '../base/replicas/model-list.ts'
 
 /** A model may think for minutes, so silence only leads to a probe. Together they stay below ten seconds. */
 const SILENCE_MS = 2_000
 const PROBE_TIMEOUT_MS = 6_000
 /** The requests that fail together share one probe. */
 const PROBE_FRESH_MS = 1_000
+/** A gateway that is down is probed again after a tenth of its downtime, within these bounds. */
+const MIN_RETRY_MS = 5_000
+const MAX_RETRY_MS = 60_000
 /** A probe would queue behind a large upload, which is given the time that it needs at this rate. */
 const SLOW_UPLOAD_BYTES_PER_MS = 100
 
@@ -25,14 +30,14 @@ export class InvitingNode {
   /** The invitation in its original text form. */
   readonly text: string
   readonly invitation: Invitation
-  /** Whether its last probe failed. */
-  isDown = false
-  probedAt = Number.NEGATIVE_INFINITY
   readonly #node: Pick<SwarmNode, 'invited'>
   #open: { connections: Connections; ended: AbortController }
   #heardAt = Number.NEGATIVE_INFINITY
   #probe: Promise<void> | undefined
-  #isClosed = false
+  #probedAt = Number.NEGATIVE_INFINITY
+  #downSince: number | undefined
+  #retryTimer: NodeJS.Timeout | undefined
+  readonly #closed = new AbortController()
 
   /** @throws InvitationError */
   constructor(node: Pick<SwarmNode, 'invited'>, text: string) {
@@ -40,6 +45,11 @@ export class InvitingNode {
     this.text = text
     this.invitation = node.invited.read(text)
     this.#open = this.#newConnections()
+  }
+
+  /** Whether its last probe found no gateway, or one without the service. */
+  get isDown(): boolean {
+    return this.#downSince !== undefined
   }
 
   /** @param onSilence is called while the request is open and nothing arrives from this gateway */
@@ -60,7 +70,7 @@ export class InvitingNode {
 
   /** Updates `isDown`. If the gateway is down, its open requests fail. Never rejects. */
   async probe(): Promise<void> {
-    if (this.#probe === undefined && performance.now() - this.probedAt < PROBE_FRESH_MS) return
+    if (this.#probe === undefined && performance.now() - this.#probedAt < PROBE_FRESH_MS) return
     this.#probe ??= this.#runProbe().finally(() => (this.#probe = undefined))
     await this.#probe
   }
@@ -70,23 +80,34 @@ export class InvitingNode {
   }
 
   close(): void {
-    this.#isClosed = true
+    this.#closed.abort()
+    clearTimeout(this.#retryTimer)
     this.#endConnections('this node has left the service')
   }
 
   async #runProbe(): Promise<void> {
     const startedAt = performance.now()
-    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
-    const hasAnswered = await this.#send({ ...MODELS_REQUEST, signal }).then((response) => {
-      response.resume()
-      return true
-    }, isAnswer)
-    this.probedAt = performance.now()
-    // On a busy link the probe may lose against the responses. A broken connection is no sign of life, though.
-    this.isDown = !hasAnswered && !(signal.aborted && this.#heardAt > startedAt + SILENCE_MS)
-    if (!this.isDown || this.#isClosed) return
+    // On a busy link, the probe may lose against the responses.
+    const isLively = (): boolean => this.#heardAt > Math.max(startedAt, performance.now() - SILENCE_MS)
+    const isUp = await this.#hasService().catch(
+      (error: Error) => isRefusal(error) || isConnectionLimitError(error) || isLively()
+    )
+    const now = performance.now()
+    this.#probedAt = now
+    this.#downSince = isUp ? undefined : (this.#downSince ?? now)
+    clearTimeout(this.#retryTimer)
+    if (this.#downSince === undefined || this.#closed.signal.aborted) return
     this.#endConnections('it does not answer')
     this.#open = this.#newConnections()
+    const retryMs = Math.min(MAX_RETRY_MS, Math.max(MIN_RETRY_MS, (now - this.#downSince) / 10))
+    this.#retryTimer = setTimeout(() => void this.probe(), retryMs).unref()
+  }
+
+  /** A refused key does not count against the gateway: its user must see that error. */
+  async #hasService(): Promise<boolean> {
+    const response = await this.#send({ ...MODELS_REQUEST, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
+    if (response.statusCode === 200) return (await modelsIn(response)).models.includes(this.invitation.service)
+    return response.resume().statusCode !== 503
   }
 
   async #send(request: ReplicaRequest): Promise<IncomingMessage> {
@@ -101,9 +122,10 @@ export class InvitingNode {
     const ended = new AbortController()
     const noteHeard = (): void => void (this.#heardAt = performance.now())
     const connect = async (): Promise<Duplex> => {
-      const connection = await this.#node.invited.connect(this.invitation, ended.signal)
-      noteHeard()
-      return connection.on('data', noteHeard)
+      // A dial through NAT can outlast a probe. It goes on, so that the next probe finds the peer connected.
+      const connecting = this.#node.invited.connect(this.invitation, this.#closed.signal)
+      connecting.then((connection) => ended.signal.aborted && connection.destroy()).catch(() => {})
+      return (await unlessAborted(connecting, ended.signal)).on('data', noteHeard)
     }
     return { connections: new Connections(connect), ended }
   }
@@ -114,10 +136,7 @@ export class InvitingNode {
   }
 }
 
-/** A gateway that refuses the invitation, or more connections, is there. */
-function isAnswer({ cause }: Error): boolean {
-  return (
-    cause instanceof TransferError &&
-    (cause.code === TransferErrorCode.refused || cause.code === TransferErrorCode.busy)
-  )
+/** Whether the gateway has refused the invitation. */
+export function isRefusal({ cause }: Error): boolean {
+  return cause instanceof TransferError && cause.code === TransferErrorCode.refused
 }

@@ -8,14 +8,14 @@ import type { IncomingMessage } from 'node:http'
 import { ownValue } from '../../../protocol/own-value.ts'
 import type { Refusal } from '../base/api-errors.ts'
 import type { ReplicaRequest } from '../base/replicas/connections.ts'
-import type { Backend, Limits } from './gateway/backend.ts'
+import { type Backend, BackendGoneError, type Limits } from './gateway/backend.ts'
 import { Load } from '../base/replicas/load.ts'
 import { type ContextLengths, modelsIn } from '../base/replicas/model-list.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import type { Served } from './gateway/target.ts'
 import { FairQueue } from './gateway/fair-queue.ts'
-import { type InvitingNode, MODELS_REQUEST } from './inviting-node.ts'
+import { type InvitingNode, isRefusal, MODELS_REQUEST } from './inviting-node.ts'
 import type { JoinedSchema } from './schema.ts'
 
 /** The inviting node has its own limits. This limit only keeps a slow service from exhausting local memory. */
@@ -23,8 +23,10 @@ const MAX_REQUESTS = 1000
 /** How long the model list is cached. */
 const MODELS_TTL_MS = 60_000
 const MODELS_TIMEOUT_MS = 20_000
-/** While a standby gets the requests, the gateways before it are probed this often. */
-const RETURN_EVERY_MS = 5_000
+/** Requests for unknown models refresh it at most this often. */
+const MODELS_FRESH_MS = 1_000
+/** What a gateway answers if it no longer has the service, or is stopping. */
+const GONE_STATUSES = new Set([403, 503])
 
 /** A service of another node that this node may use. */
 export type JoinedView = z.infer<typeof JoinedSchema>
@@ -45,6 +47,7 @@ export class JoinedService implements Served, Backend {
   #models: string[]
   #contextLengths: ContextLengths = {}
   #modelsFetchedAt = Number.NEGATIVE_INFINITY
+  #modelsFetched = Promise.resolve()
 
   /** @param name the service's local name */
   constructor(name: string, nodes: InvitingNodes) {
@@ -55,10 +58,7 @@ export class JoinedService implements Served, Backend {
 
   /** The first entry is the service's name on the inviting node, which accepts it as a model name. */
   get models(): readonly string[] {
-    if (performance.now() > this.#modelsFetchedAt + MODELS_TTL_MS) {
-      this.#modelsFetchedAt = performance.now()
-      void this.#refreshModels().catch(() => {})
-    }
+    void this.refreshModels(MODELS_TTL_MS)
     return this.#models
   }
 
@@ -80,22 +80,29 @@ export class JoinedService implements Served, Backend {
     return { name: this.name, peer, models: [...this.models], expiresAt }
   }
 
-  /** The first gateway that is not known to be down. Those before it are probed, so that requests return to them. */
-  choose(): InvitingNode | undefined {
-    for (const node of this.nodes) {
-      if (!node.isDown) return node
-      if (performance.now() - node.probedAt >= RETURN_EVERY_MS) void node.probe()
+  /** Resolves once the model list is at most this old, or could not be fetched. */
+  async refreshModels(maxAgeMs = MODELS_FRESH_MS): Promise<void> {
+    if (performance.now() > this.#modelsFetchedAt + maxAgeMs) {
+      this.#modelsFetchedAt = performance.now()
+      const request = { ...MODELS_REQUEST, signal: AbortSignal.timeout(MODELS_TIMEOUT_MS) }
+      this.#modelsFetched = this.ask(request)
+        .then(async (response) => await this.#readModels(response))
+        .catch(() => {})
     }
-    return undefined
+    await this.#modelsFetched
   }
 
+  /** Empty while all gateways are down, so that a batch waits and loses no line. */
   ready(): readonly Backend[] {
-    return [this]
+    return this.nodes.every(({ isDown }) => isDown) ? [] : [this]
   }
 
-  /** Called if no replica is ready. A joined service cannot start one, so the request fails. */
-  async hold(): Promise<Refusal> {
-    return { status: 503, code: 'not_ready', message: `${this.name} cannot be reached` }
+  /** Called while all gateways are down. The request waits only for a new probe. */
+  async hold(): Promise<Refusal | undefined> {
+    await Promise.all(this.nodes.map(async (node) => await node.probe()))
+    if (this.ready().length > 0) return undefined
+    const message = `the node that serves ${this.name} does not answer, or no longer runs it; try again later, or ask its owner`
+    return { status: 503, code: 'not_ready', message }
   }
 
   onRequestFailed(): void {
@@ -104,18 +111,19 @@ export class JoinedService implements Served, Backend {
 
   /** Whether the inviting node still accepts connections. */
   async isThere(): Promise<boolean> {
-    return (await this.choose()?.isThere()) ?? false
+    return (await this.nodes.find(({ isDown }) => !isDown)?.isThere()) ?? false
   }
 
   /** Moves on to a standby only if a gateway is down. Its refusals, such as a rate limit, are final. */
   async ask(request: ReplicaRequest): Promise<IncomingMessage> {
-    const chosen = this.choose()
-    if (chosen === undefined) this.#probeAll()
-    for (const node of this.nodes.slice(chosen === undefined ? 0 : this.nodes.indexOf(chosen))) {
-      if (node.isDown) await node.probe()
+    for (const node of this.nodes) {
       if (node.isDown) continue
       try {
-        return checkedResponse(node, await node.ask(request, () => this.#probeAll()))
+        const response = await node.ask(request, () => this.#probeAll())
+        response.on('error', () => {})
+        if (GONE_STATUSES.has(response.statusCode ?? 0)) await node.probe()
+        if (!node.isDown) return checkedResponse(node, response)
+        response.destroy()
       } catch (error) {
         if (request.signal.aborted) throw error
         this.#probeAll()
@@ -123,21 +131,22 @@ export class JoinedService implements Served, Backend {
         if (!node.isDown) throw error
       }
     }
-    throw new Error(`the node that serves ${this.name} does not answer; try again later, or ask its owner`)
+    throw new BackendGoneError(`the node that serves ${this.name} does not answer`)
   }
 
-  /**
-   * Presents the invitations of these nodes, which binds each to this node. Rejects if none accepts its invitation.
-   */
+  /** Presents these invitations, which binds each to this node. Rejects if one is refused, or no gateway answers. */
   async introduce(nodes: InvitingNodes): Promise<void> {
     this.#modelsFetchedAt = performance.now()
     const fetchFrom = async (node: InvitingNode): Promise<void> => {
       const response = await node.ask({ ...MODELS_REQUEST, signal: AbortSignal.timeout(MODELS_TIMEOUT_MS) }, () => {})
       await this.#readModels(checkedResponse(node, response))
     }
-    await Promise.any(nodes.map(fetchFrom)).catch(({ errors }: AggregateError) => {
-      throw errors[0]
-    })
+    const results = await Promise.allSettled(nodes.map(fetchFrom))
+    const errors = results.flatMap((result) => (result.status === 'rejected' ? (result.reason as Error) : []))
+    const failure = errors.find(isRefusal) ?? (errors.length === nodes.length ? errors[0] : undefined)
+    if (failure !== undefined) throw failure
+    // A gateway that is down is probed until it is back, and then binds its invitation too.
+    if (errors.length > 0) for (const node of nodes) void node.probe()
   }
 
   close(): void {
@@ -151,10 +160,6 @@ export class JoinedService implements Served, Backend {
   /** All at once, so that a request does not wait for one timeout after the other. */
   #probeAll(): void {
     for (const node of this.nodes) void node.probe()
-  }
-
-  async #refreshModels(): Promise<void> {
-    await this.#readModels(await this.ask({ ...MODELS_REQUEST, signal: AbortSignal.timeout(MODELS_TIMEOUT_MS) }))
   }
 
   async #readModels(response: IncomingMessage): Promise<void> {

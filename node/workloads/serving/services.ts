@@ -16,7 +16,8 @@ import { WorkloadError } from '../base/errors.ts'
 import { knownJob, separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress, type ServiceAddressOptions } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
-import type { JoinedService, JoinedView } from './joined.ts'
+import type { Backend } from './gateway/backend.ts'
+import type { JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Yielding } from './scaling/yielding.ts'
 import { Service } from './service.ts'
@@ -342,11 +343,21 @@ export class Services extends Workloads<Service, ServiceSetup> {
   /** The services as the gateway sees them. Of two with one name, the owner's requests go to the first. */
   served(): Served[] {
     const local = this.all.map((service) => servedAs(service.setup.name, service))
-    const isPreferred = (one: JoinedService): boolean => this.#isStandby(one.name) && one.choose() !== undefined
-    const asServed = (one: JoinedService): Served => ({ ...servedAs(one.name, one), isJoined: true })
-    const preferred = this.joined.all.filter(isPreferred)
-    const others = this.joined.all.filter((one) => !preferred.includes(one))
-    return [...preferred.map(asServed), ...local, ...others.map(asServed)]
+    const preferred: Served[] = []
+    const others: Served[] = []
+    for (const one of this.joined.all) {
+      const joined = {
+        ...servedAs(one.name, one),
+        isJoined: true,
+        refreshModels: async () => await one.refreshModels()
+      }
+      const standby = this.#isStandby(one.name) ? local.find(({ name }) => name === one.name) : undefined
+      const ready = (): readonly Backend[] => (one.ready().length > 0 ? one.ready() : (standby?.ready() ?? []))
+      // The request that finds the host gone continues at the standby.
+      if (standby !== undefined && one.ready().length > 0) preferred.push({ ...joined, ready, hold: standby.hold })
+      else others.push(joined)
+    }
+    return [...preferred, ...local, ...others]
   }
 
   /** Adds where the owner's own service runs. */

@@ -40,20 +40,21 @@ async function start(t: ExecutionContext) {
   return { host, standby, guest, invite, chat, requestsAt, returnsTo }
 }
 
-for (const loss of ['sleeps', 'stops'] as const)
+for (const loss of ['sleeps', 'stops', 'drops the service'] as const)
   test(`a guest loses no request if the first gateway ${loss}, and returns to it`, async (t) => {
     const { host, standby, guest, invite, chat, requestsAt, returnsTo } = await start(t)
     await guest.services.sharing.join(`${await invite(host)},${await invite(standby)}`)
     await chat(guest)
     t.deepEqual([await requestsAt(host), await requestsAt(standby)], [1, 0])
     if (loss === 'sleeps') host.node.isAsleep = true
-    else await host.services.close()
+    else await (loss === 'stops' ? host.services.close() : host.services.stop('chat'))
     await Promise.all([chat(guest), chat(guest)])
     await chat(guest)
     t.is(await requestsAt(standby), 3)
     host.node.isAsleep = false
-    const services = loss === 'sleeps' ? host.services : host.open()
+    const services = loss === 'stops' ? host.open() : host.services
     if (loss === 'stops') await services.open()
+    if (loss === 'drops the service') await host.begin()
     t.true(await returnsTo(guest, { ...host, services }))
   })
 
@@ -85,11 +86,27 @@ test('a rate limit or a removed key at the first gateway is final', async (t) =>
   t.is(await requestsAt(standby), 0)
 })
 
-test('joining binds the invitation of the standby too', async (t) => {
+test('joining binds every invitation, so nobody else can use a part of it', async (t) => {
   const { host, standby, guest, invite } = await start(t)
-  await guest.services.sharing.join(`${await invite(host)},${await invite(standby)}`)
-  const isBound = async (): Promise<boolean> => (await standby.services.sharing.keys())[0]?.node !== undefined
-  t.true(await eventually(isBound, 60_000, 20))
+  const invitation = `${await invite(host)},${await invite(standby)}`
+  await guest.services.sharing.join(invitation)
+  t.like(await standby.services.sharing.keys(), [{ node: guest.node.identity.peer }])
+  const other = await setUp(t, openAiEngine())
+  await t.throwsAsync(other.services.sharing.join(invitation), { message: /another node is using it/ })
+})
+
+test("a model's own name works at once after a restart, and a lost gateway gets no batch line", async (t) => {
+  const { host, guest, invite } = await start(t)
+  await guest.services.sharing.join(await invite(host))
+  await guest.services.close()
+  const services = guest.open()
+  await services.open()
+  const { address, key } = await services.list()
+  const { chat } = new OpenAI({ baseURL: address, apiKey: key, maxRetries: 0 })
+  await t.notThrowsAsync(chat.completions.create({ model: 'tiny-llm', messages }))
+  await host.services.close()
+  await t.throwsAsync(chat.completions.create({ model: 'chat', messages }), { message: /^503 the node that serves/ })
+  t.deepEqual(services.served()[0]?.ready(), [])
 })
 
 test("the owner's requests go to her service on a host before her own standby, also after a restart", async (t) => {
@@ -102,7 +119,7 @@ test("the owner's requests go to her service on a host before her own standby, a
   await chat(owner)
   t.is(await requestsAt(host), 1)
   host.node.isAsleep = true
-  await chat(owner).catch(() => {})
+  await chat(owner)
   await chat(owner)
   t.is(await requestsAt(host), 1)
   host.node.isAsleep = false

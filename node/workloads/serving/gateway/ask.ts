@@ -19,8 +19,8 @@ export interface AuthorizedRequest {
   res: ServerResponse
   /** The caller's API key, if the caller is not the owner of the services. Undefined for the owner's requests. */
   guest: Guest | undefined
-  /** The services that the caller may use. */
-  services: readonly Served[]
+  /** The services that the caller may use now. */
+  services: () => readonly Served[]
   metrics: ServiceMetrics
   /** Aborts when the client disconnects, or with a `Refusal` to send to the client. */
   signal: AbortSignal
@@ -47,7 +47,11 @@ export async function routeServiceRequest({
   // Only `/v1/` paths require valid JSON, since a custom server may accept other bodies.
   const bodyError = parsedBody === undefined && url.startsWith('/v1/') ? invalidJsonError(req, body) : undefined
   if (bodyError !== undefined) return refuse(res, bodyError)
-  const target = findTarget(url, parsedBody, services)
+  let target = findTarget(url, parsedBody, services())
+  if ('status' in target && target.status === 404) {
+    await Promise.all(services().map(async (each) => await each.refreshModels?.()))
+    target = findTarget(url, parsedBody, services())
+  }
   if ('status' in target) return refuse(res, guest === undefined ? target : refusalForGuest(target, guest))
   const { served, path, isNamed } = target
   const { name, models } = served

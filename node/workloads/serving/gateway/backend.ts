@@ -19,6 +19,9 @@ export interface Backend extends HasLoad {
   onRequestFailed: (error: unknown) => void
 }
 
+/** A backend has withdrawn from its service's `ready`, so the request continues as if it had never been there. */
+export class BackendGoneError extends Error {}
+
 /** Concurrency limits per replica. */
 export interface Limits {
   /** The maximum number of requests, including queued ones. */

@@ -24,6 +24,8 @@ const STOPPING: Refusal = {
   message: 'the service or its node is stopping or restarting; try again later',
   retryAfterMs: 5_000
 }
+/** How long a list of models waits for those of other nodes. */
+const REFRESH_MS = 1_000
 /** How long a closing gateway waits for its clients to receive that error. */
 const CLOSE_MS = 1_000
 
@@ -153,7 +155,7 @@ export class Gateway {
     const { guest } = caller
     // Normalize the URL in place, because other handlers read it too.
     req.url = normalizeUrl(req.url ?? '/')
-    const services = servicesFor(guest, this.#options.services())
+    const services = (): readonly Served[] => servicesFor(guest, this.#options.services())
     if (await this.#handleOwnPath(req, res, guest, services)) return
     const refusal = guest?.begin(controller)
     for (const [name, value] of Object.entries(guest?.limits ?? {})) res.setHeader(name, value)
@@ -179,12 +181,13 @@ export class Gateway {
     req: IncomingMessage,
     res: ServerResponse,
     guest: Guest | undefined,
-    services: readonly Served[]
+    services: () => readonly Served[]
   ): Promise<boolean> {
     const { method, url = '' } = req
     const [, firstSegment = '', rest = ''] = /^\/v1\/([^/?]+)\/?([^?]*)/.exec(url) ?? []
     if (method === 'GET' && firstSegment === 'models') {
-      sendModels(res, services, rest)
+      await settleWithin(REFRESH_MS, Promise.all(services().map(async (each) => await each.refreshModels?.())))
+      sendModels(res, services(), rest)
       return true
     }
     const route = this.#options.routes.get(firstSegment)

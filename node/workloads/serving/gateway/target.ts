@@ -18,6 +18,8 @@ export interface Served extends Backends {
   isGiven: (model: string) => boolean
   /** Whether it belongs to another node. Only this node was invited, so guests may not use it. */
   isJoined?: boolean
+  /** Set if `models` is a cached list of another node. */
+  refreshModels?: () => Promise<void>
 }
 
 export interface Target {
