@@ -185,6 +185,7 @@ export const JobSchema = z.object({
     .describe('resources per provider, with `gpus` as in `--gpus`; 0 means any; absent if they were not recorded'),
   maxTimeMs: Count.optional().describe('the time limit of the latest attempt; absent if it was not recorded'),
   maxTimeBy: z.enum(['network', 'provider']).optional().describe('whose limit has shortened the default `maxTimeMs`'),
+  isStopping: z.literal(true).optional().describe('it was asked to stop, and has not ended yet'),
   dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema).describe('the planned, granted or leased providers, whichever is the latest'),
   lastRanOn: z

@@ -793,6 +793,8 @@ export interface JobState {
   maxTimeMs?: number | undefined
   /** whose limit has shortened the default `maxTimeMs` */
   maxTimeBy?: 'network' | 'provider' | undefined
+  /** it was asked to stop, and has not ended yet */
+  isStopping?: true | undefined
   dryRun?: true | undefined
   /** the planned, granted or leased providers, whichever is the latest */
   members: Array<{

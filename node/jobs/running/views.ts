@@ -73,6 +73,7 @@ export function jobView(
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
     ...timeLimitOf(state.requester, job, limits),
+    ...(job.stopAsked && job.state !== JobState.ended && { isStopping: true }),
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...omitUndefined({

@@ -187,7 +187,8 @@ export class FakeNode implements ReplicaNode {
   }
 
   async stop(job: string): Promise<void> {
-    if (!this.isSlow) this.end(job, 'stopped')
+    if (this.isSlow) this.views.set(job, { ...this.job(job), isStopping: true })
+    else this.end(job, 'stopped')
   }
 
   /** The node starts again after `leave`. */

@@ -61,6 +61,22 @@ for (const { what, running, cause, leave } of OUTAGES)
     t.like(await next.list(), { address, key })
   })
 
+test('a service does not wait for a replica whose provider never confirmed its stop', async (t) => {
+  const { node, services, begin, open } = await setUp(t, polite)
+  await begin()
+  const { replicas: before } = await until(services, ({ state }) => state === 'ready')
+  node.isSlow = true
+  const released = services.release()
+  node.leave()
+  await released
+  node.start()
+  const next = open()
+  await next.open()
+  const { replicas } = await until(next, ({ state }) => state === 'ready')
+  t.is(replicas.length, 1)
+  t.not(replicas[0]?.job, before[0]?.job)
+})
+
 test('an update that a stop interrupts continues at the next start', async (t) => {
   const { node, services, begin, open } = await setUp(t, polite)
   await begin()

@@ -142,10 +142,12 @@ export class ReplicaSet {
     this.#wasPlaced = true
     this.#isResuming = true
     const { node, results, setup } = this.#options
-    for (const { job, output, phase } of node.jobs()) {
+    for (const { job, output, phase, isStopping: isLeaving } of node.jobs()) {
       if (dirname(output) !== results || phase === 'ended') continue
       const [generation = 0, submittedAt = 0] = basename(output).split('-').map(Number)
       this.#submittedAt = Math.max(this.#submittedAt, submittedAt)
+      // Its provider may be gone, and the service would wait for a replica that never loads.
+      if (isLeaving === true) continue
       // This job belongs to an earlier service with the same name, and is still shutting down.
       if (submittedAt < setup().openedAt) void node.stop(job).catch(() => {})
       else this.#track(job, generation, { isResumed: true, mostMicro: Infinity })
