@@ -4927,6 +4927,13 @@ export interface Operations {
             warnings: Array<string>
           }
         | undefined
+      /** former hosts that have not deleted their deputy yet */
+      untoldHosts?:
+        | Array<{
+            peer: string
+            name: string
+          }>
+        | undefined
     }
   }
   /** Choose a host, whose owner can then read the user's detached work */
@@ -5020,6 +5027,13 @@ export interface Operations {
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
           }
+        | undefined
+      /** former hosts that have not deleted their deputy yet */
+      untoldHosts?:
+        | Array<{
+            peer: string
+            name: string
+          }>
         | undefined
     }
   }
@@ -5126,6 +5140,13 @@ export interface Operations {
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
           }
+        | undefined
+      /** former hosts that have not deleted their deputy yet */
+      untoldHosts?:
+        | Array<{
+            peer: string
+            name: string
+          }>
         | undefined
     }
   }
@@ -6713,6 +6734,14 @@ export interface Operations {
     query?: { on?: string | undefined }
     answer: {
       left: boolean
+    }
+  }
+  /** Check whether its invitation still works */
+  'GET /v1/sharing/joined/:name': {
+    params: { name: string }
+    query?: { on?: string | undefined }
+    answer: {
+      isAdmitted: boolean
     }
   }
   /** Accept requests from other machines at this address */

@@ -44,7 +44,7 @@ export interface ApiContext {
   /** This user's deputy on another machine. */
   deputy: Pick<
     OwnDeputy,
-    'view' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession' | 'allowLogins' | 'logOut'
+    'view' | 'untoldHosts' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession' | 'allowLogins' | 'logOut'
   >
   /** The deputies that this machine runs for others. */
   deputyHost: Pick<DeputyHost, 'list' | 'remove'>

@@ -534,6 +534,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'POST /v1/sharing/joined': ["Accept an invitation to another node's service", JoinedSchema, 201],
     'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", acknowledgement('left')],
+    'GET /v1/sharing/joined/:name': ['Check whether its invitation still works', z.object({ isAdmitted: z.boolean() })],
     'PUT /v1/sharing/network': ['Accept requests from other machines at this address', sharing.NetworkSchema],
     'DELETE /v1/sharing/network': [
       'Accept requests only from this machine and from invited nodes',

@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { GIVEN_COPY } from '../../core/code/copies.ts'
 import { COPY } from '../../core/installation.ts'
+import { DEPUTY } from '../../deputies/place.ts'
 import { DeputyHost } from '../../deputies/host/deputy-host.ts'
 import { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import { Uploads } from '../../files/uploads.ts'
@@ -77,7 +78,11 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
-  const deputy = new OwnDeputy({ node, dataDir })
+  const deputy = new OwnDeputy({
+    node,
+    dataDir,
+    onGone: async () => await services.sharing.leavePlace(DEPUTY).catch(onFault)
+  })
   const deputyHost = new DeputyHost({ node, onFault })
   // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
@@ -118,12 +123,12 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   hold.start(() => {
     for (const manager of [studies, maps, steps]) void manager.open().catch(onFault)
     node.useMaps(maps)
-    deputy.start()
     void services
       .open()
       .catch(onFault)
       .then(async () => await openAi.open())
       .catch(onFault)
+    deputy.start()
   })
   deputyHost.start()
   const stopRevoking = revokeRemovedKeys(node, services.sharing, onFault)

@@ -19,7 +19,6 @@ import { formatAmount } from '../../core/text/money.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { costText, spentText } from '../format/cost.ts'
 import { priceLines } from '../job-text/prices.ts'
-import { internalError } from '../command/errors.ts'
 import { HERE } from '../remote/commands.ts'
 import type { PlacedService, ServicePlaces } from '../remote/services/places.ts'
 
@@ -83,10 +82,7 @@ export async function serviceLines(places: ServicePlaces): Promise<string[]> {
 /** @throws CliError if a place has not confirmed */
 export async function stopService(places: ServicePlaces, name: string): Promise<string> {
   const { answered, failed } = await places.stop(name, places.of(name))
-  if (failed.length > 0) {
-    const problems = failed.map((failure) => nameText(places.problemText(failure))).join('; ')
-    throw internalError('ERR_HOST_UNCONFIRMED', `service ${name} may still run: ${problems}`, 'call stop again later')
-  }
+  if (failed.length > 0) throw places.unconfirmedError(failed, `service ${name} is stopped`)
   const cost = answered.flatMap(({ value }) => value.cost ?? [])
   return `service ${name} is stopped${cost.length === 0 ? '' : `; it has cost about ${spentText({ cost })}`}`
 }

@@ -1,13 +1,16 @@
 /** Which commands `--on` and SWARM_ON apply to. */
+import { DEPUTY } from '../../deputies/place.ts'
 import { UsageError } from '../command/errors.ts'
 
-/** The value of `--on` for the user's deputy. No ssh host begins with `@`. */
-export const DEPUTY = '@deputy'
+export { DEPUTY }
 /** The value of `--on` for this machine's node, if another place has work of the same name. */
 export const HERE = '@here'
 
-const REMOTE_COMMANDS =
-  'run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|serve(?! (?:join|leave|schema)\\b)|job (?:list|show|logs|wait|result|apply|stop|again|extend|replace|exec|debug)'
+/** The subcommands of `swarm serve` that concern only this machine's node. All others take a place with `--on`. */
+export const LOCAL_SERVE_COMMANDS = ['join', 'schema']
+
+/** `serve leave` takes a place, but only to forget it. */
+const REMOTE_COMMANDS = `run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|serve(?! (?:leave|${LOCAL_SERVE_COMMANDS.join('|')})\\b)|job (?:list|show|logs|wait|result|apply|stop|again|extend|replace|exec|debug)`
 /** Job-related commands that cannot run remotely. Running them locally would silently ignore SWARM_ON. */
 const UNSUPPORTED = /^(?:job|dev|notebook|mcp|ssh|ssh-config)(?: |$)/
 

@@ -15,7 +15,7 @@ import { DEPUTY, withDeputy, withHost } from './commands.ts'
 import { openDeputyLink } from './deputy-link.ts'
 import type { HostLink } from './host-link.ts'
 import { serveProxy } from './proxy-socket.ts'
-import { machineAdvice, openSshLink } from './ssh-link.ts'
+import { openSshLink } from './ssh-link.ts'
 
 const STATUS_TIMEOUT_MS = 3000
 
@@ -33,14 +33,8 @@ export async function runOnHost(
   const { host } = link
   await using served = await serveProxy(link, local, invocation, on === DEPUTY)
   const { socket, proxy, results } = served
-  const last = results.lastMachine(host)
-  if (last !== undefined && link.machine !== undefined && last !== link.machine)
-    warn(
-      err,
-      plain(
-        `${host} led to ${link.machine}, but your last submission went to ${last}; if work is missing, ${machineAdvice(host, last)}`
-      )
-    )
+  const detour = results.detour(link, 'submission')
+  if (detour !== undefined) warn(err, `${detour.problem}; if work is missing, ${detour.advice}`)
   const rewrite = (message: string): string => (on === DEPUTY ? withDeputy : withHost)(message, host)
   rewriteMessages(rewrite)
   if (on === DEPUTY) noteDeputy(plain(host))

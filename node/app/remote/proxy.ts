@@ -151,7 +151,10 @@ export class HostProxy {
     }
     const view = JSON.parse(await text(hostResponse.body)) as View
     if (upload !== undefined) {
-      if (hostResponse.status < 400) await this.#options.results.saveMachine(link.host, link.machine)
+      if (hostResponse.status < 400) {
+        await this.#options.results.saveMachine(link, 'submission')
+        if (route === 'POST /v1/services') await this.#options.results.saveMachine(link, 'service')
+      }
       const notes = view.archive ?? view
       notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]

@@ -8,15 +8,20 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
+import { plain } from '../format/text.ts'
 import { byPath, Download, type EarlierResults, type Messages } from './download.ts'
 import type { HostLink } from './host-link.ts'
 import type { FileToSend } from './joined-files.ts'
 import { KnownDigests } from './known-digests.ts'
+import { machineAdvice } from './ssh-link.ts'
 import { type Entry, withArgument } from './wire.ts'
 
 const MACHINE_ID = 'machine-id'
 
 type Link = Pick<HostLink, 'root' | 'call' | 'read'>
+type Arrival = Pick<HostLink, 'host' | 'machine'>
+/** Services have their own record, so that a later job on another machine does not hide where they run. */
+type Submitted = 'submission' | 'service'
 
 export class Results {
   readonly #link: Link
@@ -54,13 +59,17 @@ export class Results {
     return isRequested ? path : resolve('swarm-results', `${basename(resolve(hostPath))}-${idOf(hostPath).slice(0, 6)}`)
   }
 
-  /** The machine that got the last submission to this ssh name. A cluster's name leads to several. */
-  lastMachine(host: string): string | undefined {
-    return this.#load<string>(`${idOf(host)}.machine`)
+  /** Defined if an ssh name has led to another machine than at the last submission. A cluster's name leads to several. */
+  detour({ host, machine }: Arrival, what: Submitted): { problem: string; advice: string } | undefined {
+    const last = this.#load<string>(machineFile(host, what))
+    if (last === undefined || machine === undefined || last === machine) return undefined
+    const problem = plain(`${host} led to ${machine}, but your last ${what} went to ${last}`)
+    return { problem, advice: plain(machineAdvice(host, last)) }
   }
 
-  async saveMachine(host: string, machine: string | undefined): Promise<void> {
-    if (machine !== undefined && machine !== this.lastMachine(host)) await this.#save(`${idOf(host)}.machine`, machine)
+  async saveMachine({ host, machine }: Arrival, what: Submitted): Promise<void> {
+    const file = machineFile(host, what)
+    if (machine !== undefined && machine !== this.#load<string>(file)) await this.#save(file, machine)
   }
 
   digestsOf(project: string): KnownDigests {
@@ -112,6 +121,10 @@ export class Results {
     await mkdir(this.#stateDir, { recursive: true })
     await replaceFile(join(this.#stateDir, name), JSON.stringify(value))
   }
+}
+
+function machineFile(host: string, what: Submitted): string {
+  return `${idOf(host)}.${what === 'service' ? 'service-machine' : 'machine'}`
 }
 
 function idOf(text: string): string {

@@ -28,6 +28,7 @@ function setUp(t: ExecutionContext) {
     isFrozen: false,
     isStopped: false,
     exists: false,
+    timesGone: 0,
     report: reportWith({}),
     log: [] as string[]
   }
@@ -62,7 +63,7 @@ function setUp(t: ExecutionContext) {
     }
   } as unknown as SwarmNode
   const restart = (): OwnDeputy => {
-    const deputy = new OwnDeputy({ node, dataDir, now: () => world.now })
+    const deputy = new OwnDeputy({ node, dataDir, now: () => world.now, onGone: async () => void world.timesGone++ })
     t.teardown(() => deputy.close())
     return deputy
   }
@@ -165,4 +166,21 @@ test('a logout names a host that has stopped the deputy, until that host confirm
   t.regex(String((await deputy.view())?.warnings), /tower has not confirmed your logout/)
   world.isStopped = false
   t.like(await deputy.logOut(), [{ name: 'tower', isConfirmed: true }])
+})
+
+test('a deputy is gone when it is replaced, deleted or removed, and not while its host is silent', async (t) => {
+  const { world, deputy } = setUp(t)
+  await deputy.use('tower')
+  const changes: Array<[change: Partial<typeof world>, timesGone: number]> = [
+    [{ isOnline: false }, 0],
+    [{ isOnline: true, report: reportWith({ peer: 'another' }) }, 1],
+    [{ exists: false }, 2]
+  ]
+  for (const [change, timesGone] of changes) {
+    Object.assign(world, change)
+    await deputy.view(WAIT_MS)
+    t.is(world.timesGone, timesGone)
+  }
+  await deputy.remove()
+  t.is(world.timesGone, 3)
 })

@@ -47,12 +47,15 @@ export interface OwnDeputyOptions {
   node: SwarmNode
   dataDir: string
   now?: () => number
+  /** Called when the deputy has been removed or lost, and at the start if there is none. Must not reject. */
+  onGone?: () => Promise<void>
 }
 
 export class OwnDeputy {
   readonly #node: SwarmNode
   readonly #file: string
   readonly #now: () => number
+  readonly #onGone: () => Promise<void>
   readonly #closing = new AbortController()
   readonly #removals = new Outbox(() =>
     this.#saved.untold.map((peer) => ({ id: peer, send: async () => await this.#tellFormerHost(peer) }))
@@ -66,10 +69,11 @@ export class OwnDeputy {
   #syncing: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
 
-  constructor({ node, dataDir, now = Date.now }: OwnDeputyOptions) {
+  constructor({ node, dataDir, now = Date.now, onGone = async () => {} }: OwnDeputyOptions) {
     this.#node = node
     this.#file = join(dataDir, 'deputy.json')
     this.#now = now
+    this.#onGone = onGone
     this.#saved = readState<Saved>(this.#file) ?? { untold: [] }
   }
 
@@ -77,7 +81,10 @@ export class OwnDeputy {
     const unsubscribe = this.#node.mandates.onChange(() => void this.#syncAgain())
     this.#closing.signal.addEventListener('abort', unsubscribe)
     // The node may have stopped in the middle of `use` or `remove`.
-    if (this.#saved.deputy === undefined) void this.#node.mandates.revoke().catch(() => {})
+    if (this.#saved.deputy === undefined) {
+      void this.#node.mandates.revoke().catch(() => {})
+      void this.#onGone()
+    }
     this.#removals.start()
     this.#logouts.start()
     void this.#sync()
@@ -105,6 +112,14 @@ export class OwnDeputy {
     if (owesLogout === true)
       warnings.push(`${deputy.host.name} has not confirmed your logout, and may still have logins`)
     return { ...deputy, ...(isLate ? { state: 'silent', why: 'does not respond' } : this.#status), warnings }
+  }
+
+  /** The former hosts that may still have a deputy. */
+  untoldHosts(): Host[] {
+    return this.#saved.untold.map((peer) => {
+      const { friends, members } = this.#node.people.contacts
+      return { peer, name: friends[peer] ?? members?.[peer] ?? peer }
+    })
   }
 
   /** @param host the only machine to ask */
@@ -147,7 +162,7 @@ export class OwnDeputy {
       deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined, lost: undefined },
       untold: this.#saved.untold.filter((peer) => peer !== host.peer)
     })
-    this.#record(host, response)
+    await this.#record(host, response)
     this.#schedule()
   }
 
@@ -179,6 +194,7 @@ export class OwnDeputy {
     // The deputy needs its key to stop its jobs.
     await this.#removals.flush()
     await this.#node.mandates.revoke()
+    await this.#onGone()
     this.#schedule()
     return { host, isDeleted: !this.#saved.untold.includes(host.peer) }
   }
@@ -197,10 +213,7 @@ export class OwnDeputy {
     const { deputy } = this.#saved
     if (deputy !== undefined) this.#save({ ...this.#saved, deputy: { ...deputy, logins: undefined, owesLogout: true } })
     await settleWithin(REQUEST_TIMEOUT_MS, Promise.all([this.#logouts.flush(), this.#removals.flush()]))
-    const former = this.#saved.untold.map((peer) => {
-      const { friends, members } = this.#node.people.contacts
-      return { peer, name: friends[peer] ?? members?.[peer] ?? peer, isConfirmed: false }
-    })
+    const former = this.untoldHosts().map((host) => ({ ...host, isConfirmed: false }))
     const current = this.#saved.deputy
     return current === undefined ? former : [{ ...current.host, isConfirmed: current.owesLogout !== true }, ...former]
   }
@@ -230,7 +243,7 @@ export class OwnDeputy {
   async #askDeputy(host: Host, type: 'sync' | 'session'): Promise<HostReply> {
     const ask = async (kind: 'use' | typeof type): Promise<HostReply> => {
       const reply = await this.#ask(host, { type: kind, mandate: this.#node.mandates.issue() })
-      this.#record(host, reply.response)
+      await this.#record(host, reply.response)
       return reply
     }
     const reply = await ask(type)
@@ -252,13 +265,14 @@ export class OwnDeputy {
     }
   }
 
-  #record(host: Host, { refusal, isRunning, terms, usedBytes, report }: HostResponse): void {
+  async #record(host: Host, { refusal, isRunning, terms, usedBytes, report }: HostResponse): Promise<void> {
     const { deputy } = this.#saved
     if (deputy?.host.peer !== host.peer) return
     const isGone = refusal?.code === 'unknown' || refusal?.code === 'not-allowed'
     const isReplaced = report !== undefined && deputy.report !== undefined && report.peer !== deputy.report.peer
     const hasRun = deputy.report !== undefined || deputy.hasNewerWork === true
-    if ((isGone || isReplaced) && hasRun) {
+    const isLost = (isGone || isReplaced) && hasRun
+    if (isLost) {
       const loss = lossWarning(host, deputy.report, deputy.hasNewerWork === true) ?? deputy.loss
       const lost = [...(deputy.lost ?? []), ...lostWork(deputy.report)]
       this.#update({ loss, lost, deletedAt: this.#now(), report: undefined, usedBytes: undefined, hasNewerWork: false })
@@ -267,6 +281,7 @@ export class OwnDeputy {
     this.#status = isRefused ? { state: 'refused', why: refusal.message } : { state: isRunning ? 'running' : 'idle' }
     const news = omitUndefined({ terms, usedBytes, report })
     this.#update({ ...news, seenAt: this.#now(), ...(report !== undefined && { hasNewerWork: false }) })
+    if (isLost) await this.#onGone()
   }
 
   /** For a change that a sync in progress may have missed. */

@@ -52,7 +52,10 @@ export const HostOfferSchema = HostSchema.extend({
 })
 export type HostOffer = z.infer<typeof HostOfferSchema>
 
-export const OwnDeputySchema = z.object({ deputy: DeputySchema.optional().describe('absent if the user has none') })
+export const OwnDeputySchema = z.object({
+  deputy: DeputySchema.optional().describe('absent if the user has none'),
+  untoldHosts: z.array(HostSchema).optional().describe('former hosts that have not deleted their deputy yet')
+})
 export const HostOffersSchema = z.object({ hosts: z.array(HostOfferSchema) })
 export const DeputyRemovedSchema = z.object({
   host: HostSchema,

@@ -124,6 +124,17 @@ export class JoinedServices {
     })
   }
 
+  /** Presents a stored invitation again. False if there is none, or no inviting node accepts it. */
+  async isAdmitted(name: string, on?: string): Promise<boolean> {
+    const entry = this.#entries.find((each) => each.name === name && (on === undefined || each.on === on))
+    const joined = this.#joined.get(name)
+    if (entry === undefined || joined === undefined) return false
+    return await joined.introduce(entry.nodes).then(
+      () => true,
+      () => false
+    )
+  }
+
   close(): void {
     for (const joined of this.all) joined.close()
     for (const node of this.#entries.flatMap(({ nodes }) => nodes)) node.close()

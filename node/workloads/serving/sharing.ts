@@ -10,6 +10,7 @@ import type { KeyView } from './keys.ts'
 interface SharedServices {
   address: ServiceAddress
   joined: JoinedServices
+  opened: () => Promise<void>
   names: () => Promise<string[]>
   withPlaces: (view: JoinedView) => JoinedView
   /** Opens the services' endpoint if it is in use, and closes it otherwise. */
@@ -79,6 +80,19 @@ export class Sharing {
         `this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`
       )
     await this.#services.settleAddress()
+  }
+
+  /** Forgets the owner's services in a place that no longer exists. */
+  async leavePlace(on: string): Promise<void> {
+    const { joined } = this.#services
+    await this.#services.opened()
+    for (const { name } of joined.all) if (await joined.leave(name, on)) await this.#services.settleAddress()
+  }
+
+  /** Whether this node's invitation to a service still works. */
+  async isAdmitted(name: string, on?: string): Promise<boolean> {
+    await this.#services.opened()
+    return await this.#services.joined.isAdmitted(name, on)
   }
 
   /**

@@ -3,9 +3,9 @@ import { Argument, type Command } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
 import { collectRepeated } from '../../submit/job/flags.ts'
 import { addServeFlags } from '../../engines/flags.ts'
+import { LOCAL_SERVE_COMMANDS } from '../../remote/commands.ts'
 
 const SERVICE_ARGUMENT = new Argument('<service>', 'name of a service')
-const LOCAL_COMMANDS = ['join', 'schema']
 const loadManage = () => import('./manage.ts')
 const loadShare = () => import('./share.ts')
 
@@ -51,7 +51,7 @@ export function addServeCommands(program: Command): void {
 }
 
 function addHostFlag(parent: Command): void {
-  for (const command of parent.commands.filter((each) => !LOCAL_COMMANDS.includes(each.name()))) {
+  for (const command of parent.commands.filter((each) => !LOCAL_SERVE_COMMANDS.includes(each.name()))) {
     command.option('--on <HOST>', 'where the service runs: @deputy, an SSH host or @here')
     addHostFlag(command)
   }

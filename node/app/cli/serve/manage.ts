@@ -104,8 +104,6 @@ export async function stopService(invocation: Invocation<PlaceFlags>): Promise<v
     const where = isPlaceNamed ? ` on ${places.label(on)}` : ''
     output.err.line(`${plain(name)} is stopped${where}; its replicas are shutting down`)
     if (value.cost !== undefined) output.err.line(`it has cost about ${spentText(value)}`)
-    // Later commands ask the deputy in any case, but no SSH host without a service.
-    if (!on.startsWith('@')) output.err.line(`its keys stay there: swarm serve key list --on ${on}`)
   }
   assertConfirmed(places, failed, `${plain(name)} is stopped`)
   assertAnswered(responses)

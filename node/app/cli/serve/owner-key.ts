@@ -5,13 +5,8 @@ import { describeFailure, internalError, UsageError } from '../../command/errors
 import { plain } from '../../format/text.ts'
 import { responseJson } from '../../http/client.ts'
 import { HERE } from '../../remote/commands.ts'
+import { isOwnerKey } from '../../remote/services/access.ts'
 import type { ServicePlaces } from '../../remote/services/places.ts'
-
-const OWNER_KEY = /^(?:owner|standby)\.[0-9a-f]{16}$/
-
-export function isOwnerKey(name: string): boolean {
-  return OWNER_KEY.test(name)
-}
 
 /** @throws UsageError */
 export function refuseOwnerKey(name: string): void {
@@ -19,15 +14,21 @@ export function refuseOwnerKey(name: string): void {
     throw new UsageError(`the name ${name} is reserved for your own access`, '`swarm serve key list` lists the keys')
 }
 
+export interface JoinedPlaces {
+  /** In order of preference. */
+  order: string[]
+  /** Those that have just answered with the service. */
+  confirmed: string[]
+}
+
 /**
  * Joins the service in each of its other places that responds, since a new place can make a standby of an old one.
  * @param on where the service has just been submitted
- * @returns its places, in order of preference
  */
-export async function joinOwnService(places: ServicePlaces, on: string, submitted: ServiceView): Promise<string[]> {
+export async function joinOwnService(places: ServicePlaces, on: string, submitted: ServiceView): Promise<JoinedPlaces> {
   const { name } = submitted
   const known = [...new Set([...places.of(name), on])]
-  if (known.every((place) => place === HERE)) return known
+  if (known.every((place) => place === HERE)) return { order: known, confirmed: known }
   const { services, failed } = await places.services(known.filter((place) => place !== on))
   const views = [places.placed(on, submitted), ...services.filter((view) => view.name === name)]
   // A place that does not respond keeps its rank.
@@ -44,7 +45,10 @@ export async function joinOwnService(places: ServicePlaces, on: string, submitte
     })
   }
   const { joined } = await responseJson(places.client.services.$get())
-  return joined.find((view) => view.name === name)?.places ?? [on]
+  return {
+    order: joined.find((view) => view.name === name)?.places ?? [on],
+    confirmed: views.filter((view) => view.seenAt === undefined).map((view) => view.on ?? HERE)
+  }
 }
 
 function mayScaleToZero({ range, wanted, overBudget = 0 }: ServiceView): boolean {
@@ -53,14 +57,16 @@ function mayScaleToZero({ range, wanted, overBudget = 0 }: ServiceView): boolean
 
 /** Keeps a valid invitation, because revoking it would cancel the user's requests. */
 async function joinIn(places: ServicePlaces, on: string, service: string, isStandby: boolean): Promise<void> {
-  const { peer } = await responseJson(places.client.status.$get())
+  const { peer } = places
   // Several machines of one user may share an SSH host. The prefix records how this node has joined.
   const suffix = hash('sha256', `${peer} ${on} ${service}`).slice(0, 16)
   const name = `${isStandby ? 'standby' : 'owner'}.${suffix}`
-  const isJoined = places.list.joined.some((view) => view.name === service && view.places?.includes(on))
+  // After a restore from a backup, this node may hold an earlier invitation than the one that the place knows.
+  const entry = { param: { name: service }, query: { on } }
+  const { isAdmitted } = await responseJson(places.client.sharing.joined[':name'].$get(entry))
   await places.ask(on, async ({ sharing }) => {
     const keys = (await responseJson(sharing.keys.$get())).keys.filter((key) => key.name.endsWith(`.${suffix}`))
-    if (isJoined && keys.length === 1 && keys[0]?.name === name && keys[0].node === peer) return
+    if (isAdmitted && keys.length === 1 && keys[0]?.name === name) return
     for (const key of keys) await responseJson(sharing.keys[':name'].$delete({ param: { name: key.name } }))
     const { invitation } = await responseJson(sharing.invitations.$post({ json: { service, name } }))
     await responseJson(places.client.sharing.joined.$post({ json: { invitation, name: service, on, isStandby } }))

@@ -39,9 +39,12 @@ export function placeNotes(places: ServicePlaces, on: string, service: string, o
     notes.push(`${name} on ${places.label(on)} is a standby: it gets requests while ${places.label(first)} is down`)
   for (const other of others)
     notes.push(`${name} on ${places.label(other)} is unchanged; to update it, repeat the command with --on ${other}`)
-  if (others.length > 0 && !places.of(service).includes(on))
+  if (others.length > 0 && !places.of(service).includes(on)) {
+    const earlier = listed(others.map((other) => places.label(other)))
     notes.push(
-      `earlier invitations reach only ${listed(others.map((other) => places.label(other)))}; remove and renew them to add ${places.label(on)}`
+      `earlier invitations reach only ${earlier}; remove and renew them to add ${places.label(on)}`,
+      `API keys and the open port stay on ${earlier}; ${places.label(on)} needs its own, from \`swarm serve key add NAME --on ${on}\` and \`swarm serve open PORT --on ${on}\``
     )
+  }
   return notes
 }

@@ -1,8 +1,10 @@
 /** The `serve` commands with a service on an SSH host, whose `ssh` is a script, and a standby on this machine. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
+import { restoredMarkerFile } from '../../../core/disk/restored.ts'
+import { deputyViewOf } from '../../../deputies/_views.ts'
 import { openAiEngine } from '../../../workloads/serving/_engine.ts'
 import { FakeNode } from '../../../workloads/base/_fake-node.ts'
 import { createNodeDouble } from '../../http/_node-double.ts'
@@ -18,15 +20,22 @@ async function startNode(t: ExecutionContext) {
   Object.assign(node.state.status, { dataDir: place.dataDir, peer: peer.identity.peer })
   const socket = socketPath(place.dataDir)
   const options = { socket, version: swarmVersion(), explain: async () => [], shutdown: async () => {} }
-  const server = await serveApi(node, { ...options, onFault: (error) => t.log(error) })
+  const start = async () => await serveApi(node, { ...options, onFault: (error) => t.log(error) })
+  let server = await start()
   t.teardown(async () => {
     await server.close()
     peer.close()
   })
+  /** Stops the node, writes a file of its data directory, and starts it again. */
+  const restartWith = async (file: string, content: string): Promise<void> => {
+    await server.close()
+    writeFileSync(resolve(place.dataDir, file), content)
+    server = await start()
+  }
   const client = apiClient(socket)
   const list = async () => await responseJson(client.services.$get())
   const keys = async () => (await responseJson(client.sharing.keys.$get())).keys
-  return { ...place, client, list, keys }
+  return { ...place, client, list, keys, restartWith }
 }
 
 async function setUp(t: ExecutionContext) {
@@ -36,12 +45,18 @@ async function setUp(t: ExecutionContext) {
   const bin = join(laptop.dir, 'bin')
   const downFile = join(laptop.dir, 'down')
   mkdirSync(bin)
-  const script = `#!/bin/sh
+  /** Makes `ssh` lead to this node, on a machine of this name. */
+  const leadTo = ({ dataDir }: typeof host, machine: string): void => {
+    const preload = join(bin, 'hostname.cjs')
+    writeFileSync(preload, `require('os').hostname = () => '${machine}'; require('module').syncBuiltinESMExports()`)
+    const script = `#!/bin/sh
 [ -e '${downFile}' ] && exit 255
-SWARM_DATA_DIR='${host.dataDir}' exec '${process.execPath}' -- '${MAIN}' remote-host
+SWARM_DATA_DIR='${dataDir}' exec '${process.execPath}' -r '${preload}' -- '${MAIN}' remote-host
 `
-  writeFileSync(join(bin, 'ssh'), script, { mode: 0o755 })
-  const env = { ...laptop.env, PATH: `${bin}:${laptop.env['PATH']}` }
+    writeFileSync(join(bin, 'ssh'), script, { mode: 0o755 })
+  }
+  leadTo(host, 'first')
+  const env = { ...laptop.env, PATH: `${bin}:${laptop.env['PATH']}`, XDG_STATE_HOME: join(laptop.dir, 'state') }
   const run = async (line: string, code = 0) => {
     const ended = await swarm(line.split(' '), { cwd: laptop.workDir, env })
     t.is(ended.code, code, `${line}: ${ended.stderr}`)
@@ -50,7 +65,7 @@ SWARM_DATA_DIR='${host.dataDir}' exec '${process.execPath}' -- '${MAIN}' remote-
   const serve = async (flags: string, code = 0) =>
     await run(`serve --name chat --detach --yes --only anyone ${flags} -- python train.py`, code)
   const setDown = (isDown: boolean): void => (isDown ? writeFileSync(downFile, '') : rmSync(downFile))
-  return { laptop, host, run, serve, setDown }
+  return { laptop, host, run, serve, setDown, leadTo }
 }
 
 test('a service on a host has the local URL and key, and only a standby starts beside it by default', async (t) => {
@@ -90,7 +105,7 @@ test('guests are invited and removed in each place, and a place that is down is 
   const { laptop, host, run, serve, setDown } = await setUp(t)
   const guestsOf = async (node: typeof host) => (await node.keys()).filter(({ name }) => /^(carol|dan)$/.test(name))
   await serve('--replicas 1')
-  await serve('--on gpubox --replicas 0..1')
+  t.regex((await serve('--on gpubox --replicas 0..1')).stderr, /API keys and the open port stay on this machine/)
   t.like((await laptop.list()).joined, [{ places: ['@here', 'gpubox'] }])
   t.regex((await run('serve invite chat carol')).stdout, /^swarm-invitation-[^,]+,swarm-invitation-[^,]+$/)
   const listed = JSON.parse((await run('serve key list --json')).stdout) as { keys: Array<Record<string, string>> }
@@ -110,4 +125,96 @@ test('guests are invited and removed in each place, and a place that is down is 
   t.like(await guestsOf(host), [{ name: 'carol' }])
   await run('serve key remove carol')
   t.deepEqual(await guestsOf(host), [])
+})
+
+test('a host without a service is asked until it has confirmed that it has no keys and no port', async (t) => {
+  const { host, run, serve, setDown } = await setUp(t)
+  await serve('--on gpubox')
+  // Another machine of the user may have given this access.
+  await responseJson(host.client.sharing.keys.$post({ json: { name: 'carol' } }))
+  await responseJson(host.client.sharing.network.$put({ json: { host: '127.0.0.1', port: 0 } }))
+  await run('serve stop chat')
+  await run('serve key add carol')
+
+  setDown(true)
+  t.regex((await run('serve key remove carol', 120)).stderr, /gpubox has not confirmed that carol is removed/)
+  t.regex((await run('serve close', 120)).stderr, /gpubox has not confirmed that its port is closed/)
+  setDown(false)
+  await run('serve key remove carol')
+  await run('serve close')
+  setDown(true)
+  await run('serve close')
+  t.deepEqual(JSON.parse((await run('serve key list --json')).stdout), { keys: [] })
+
+  setDown(false)
+  await serve('--on gpubox')
+  t.false((await host.keys()).some(({ name }) => name === 'carol'))
+  t.is((await host.list()).network, undefined)
+})
+
+test('a name that leads to another machine confirms nothing, and a host that is down keeps nothing up', async (t) => {
+  const { laptop, run, serve, setDown, leadTo } = await setUp(t)
+  await serve('--on gpubox')
+  setDown(true)
+  t.notRegex((await serve('--replicas 0..1')).stderr, /keeps it up/)
+  setDown(false)
+  leadTo(await startNode(t), 'second')
+  t.regex((await run('serve stop chat', 120)).stderr, /gpubox led to second, but your last service went to first/)
+  t.like((await laptop.list()).joined, [{ places: ['gpubox'] }])
+})
+
+test('a restored machine renews its own access, and revokes keys before the restore is confirmed', async (t) => {
+  const { laptop, run, serve } = await setUp(t)
+  const file = join(laptop.dataDir, 'services', '.joined.json')
+  await serve('--on gpubox')
+  const backup = readFileSync(file, 'utf8')
+  await run('serve stop chat')
+  await serve('--on gpubox')
+  await laptop.restartWith(file, backup)
+  const entry = { param: { name: 'chat' }, query: {} }
+  const check = async () => await responseJson(laptop.client.sharing.joined[':name'].$get(entry))
+  t.deepEqual(await check(), { isAdmitted: false })
+  await serve('--on gpubox')
+  t.deepEqual(await check(), { isAdmitted: true })
+
+  await responseJson(laptop.client.sharing.keys.$post({ json: { name: 'carol' } }))
+  await laptop.restartWith(restoredMarkerFile(laptop.dataDir), '{}')
+  await run('serve key remove carol')
+  t.deepEqual(await laptop.keys(), [])
+})
+
+test('a removed deputy is no place, but its keys count until its host is told or given up', async (t) => {
+  const { laptop, host, run, serve } = await setUp(t)
+  const deputy = deputyViewOf([])
+  await laptop.restartWith('deputy.json', JSON.stringify({ deputy, untold: [] }))
+  await run('serve key add carol')
+  t.regex((await run('serve key remove carol --json', 120)).stdout, /gpubox has not confirmed/)
+
+  await serve('--on other')
+  const { invitation } = await responseJson(
+    host.client.sharing.invitations.$post({ json: { service: 'chat', name: 'own' } })
+  )
+  await responseJson(laptop.client.sharing.joined.$post({ json: { invitation, on: '@deputy' } }))
+  await run('serve leave chat --on other')
+  // What `swarm serve invite` has noted while the host was up.
+  const record = join(
+    laptop.dir,
+    'state/swarm/remote/access',
+    (await responseJson(laptop.client.status.$get())).peer,
+    'keys'
+  )
+  mkdirSync(record, { recursive: true })
+  writeFileSync(join(record, `${encodeURIComponent(`@deputy:${deputy.host.peer}`)}.place`), '')
+
+  await run('deputy remove --yes')
+  t.deepEqual((await laptop.list()).joined, [])
+  await serve('--replicas 1')
+  await run('serve key add carol')
+  t.regex(
+    (await run('serve key remove carol', 120)).stderr,
+    /not deleted your former deputy[^]*leave SERVICE --on @deputy/
+  )
+  await run('serve leave chat --on @deputy')
+  await run('serve close')
+  t.deepEqual(JSON.parse((await run('serve key list --json')).stdout), { keys: [] })
 })

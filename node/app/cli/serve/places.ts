@@ -1,9 +1,8 @@
 /** What the `serve` commands share about places: finding them, and naming those that fail. */
 import type { Invocation } from '../../command/command.ts'
-import { type CliError, internalError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { connect, findNode } from '../../connection/connect.ts'
-import { HERE } from '../../remote/commands.ts'
+import { DEPUTY, HERE } from '../../remote/commands.ts'
 import { type PlaceFailure, type Responses, ServicePlaces } from '../../remote/services/places.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { nodeWithDeputy } from '../places/find-deputy.ts'
@@ -13,12 +12,15 @@ export interface PlaceFlags {
 }
 
 /** Starts this machine's node only if it is needed to reach another place. */
-export async function openPlaces(invocation: Invocation<PlaceFlags>): Promise<ServicePlaces> {
+export async function openPlaces(
+  invocation: Invocation<PlaceFlags>,
+  { isForKeys = false } = {}
+): Promise<ServicePlaces> {
   const { flags, env } = invocation
   const node = await findNode(flags, env)
   const mayBeElsewhere = (flags.on ?? HERE) !== HERE || (await nodeWithDeputy(invocation)) !== undefined
   const client = mayBeElsewhere ? await ensureNode(node, invocation) : await connect(invocation)
-  return await ServicePlaces.open({ invocation, node, client })
+  return await ServicePlaces.open({ invocation, node, client, isForKeys })
 }
 
 /** @throws the first place's error if none has answered */
@@ -43,15 +45,6 @@ export function reportUnreachable(
 export function assertConfirmed(places: ServicePlaces, failed: readonly PlaceFailure[], change: string): void {
   const [first] = failed
   if (first === undefined) return
-  throw failed.length === 1 && first.on === HERE ? first.error : unconfirmedError(places, failed, change)
-}
-
-function unconfirmedError(places: ServicePlaces, failed: readonly PlaceFailure[], change: string): CliError {
-  const problems = failed.map(
-    (failure) => `${places.label(failure.on)} has not confirmed that ${change}: ${places.problemText(failure)}`
-  )
-  const on = failed.findLast((failure) => failure.on !== HERE)?.on ?? HERE
-  const giveUp = on.startsWith('@') ? 'swarm deputy remove' : `swarm serve leave SERVICE --on ${on}`
-  const hint = `repeat this command when it is back; if it is gone for good, run: ${giveUp}`
-  return internalError('ERR_HOST_UNCONFIRMED', problems.join('; '), hint)
+  const isOwnError = first.on === HERE || (first.on === DEPUTY && places.deputy === undefined)
+  throw failed.length === 1 && isOwnError ? first.error : places.unconfirmedError(failed, change)
 }

@@ -103,11 +103,11 @@ async function submit(invocation: Invocation<ServeFlags>, local: Invocation<Serv
     warn(output.err, `this split may include providers that are not your friends. ${RPC_RISK_WARNING}`)
   printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)
-  const order = await joinOwnService(places, on, view)
+  const { order, confirmed } = await joinOwnService(places, on, view)
   for (const note of placeNotes(places, on, view.name, order)) output.err.line(note)
   const exitCode = await untilReady(places, on, output, view, flags.detach === true)
   const [first = HERE] = order
-  if (first !== HERE && exitCode !== ExitCode.notStarted)
+  if (first !== HERE && confirmed.includes(first) && exitCode !== ExitCode.notStarted)
     output.err.line(`${places.label(first)} keeps it up; you can close this machine`)
   return exitCode
 }

@@ -11,11 +11,12 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago, count, dateTime, listed } from '../../format/units.ts'
-import { printJson, warn } from '../../terminal/output.ts'
+import { printJson } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { DEPUTY, HERE } from '../../remote/commands.ts'
-import type { PlaceFailure, ServicePlaces } from '../../remote/services/places.ts'
-import { isOwnerKey, refuseOwnerKey } from './owner-key.ts'
+import type { ServicePlaces } from '../../remote/services/places.ts'
+import { isOwnerKey } from '../../remote/services/access.ts'
+import { refuseOwnerKey } from './owner-key.ts'
 import { assertAnswered, assertConfirmed, openPlaces, type PlaceFlags, reportUnreachable } from './places.ts'
 
 interface LimitFlags extends PlaceFlags {
@@ -47,30 +48,16 @@ function placeOfPort(places: ServicePlaces, { on }: PlaceFlags, services: readon
   )
 }
 
-/** A deputy keeps its keys and its port after its last service has stopped. */
-function placesWithKeys(places: ServicePlaces): string[] {
-  return [...new Set([...places.all, HERE, ...(places.deputy?.report === undefined ? [] : [DEPUTY])])]
-}
-
-/** A silent deputy without a service serves nobody, so it gets only a warning. */
-function inUse(
-  places: ServicePlaces,
-  { flags, output }: Invocation<PlaceFlags>,
-  failed: PlaceFailure[]
-): PlaceFailure[] {
-  const isUsed = ({ on }: PlaceFailure): boolean => on !== DEPUTY || on === flags.on || places.all.includes(on)
-  for (const failure of failed.filter((each) => !isUsed(each)))
-    warn(output.err, `${places.problemText(failure)}; if it has had a service, repeat this command later`)
-  return failed.filter(isUsed)
-}
-
 export async function addKey(invocation: Invocation<LimitFlags & { service?: string[] }>): Promise<void> {
   const { flags, args, output } = invocation
   const json = { name: args[0] ?? '', services: commaList((flags.service ?? []).join(',')), ...limitsOf(flags) }
   refuseOwnerKey(json.name)
   await using places = await openPlaces(invocation)
   const on = placeOfPort(places, flags, json.services)
-  const created = await places.ask(on, (client) => responseJson(client.sharing.keys.$post({ json })))
+  const created = await places.ask(on, async (client) => {
+    await places.noteAccess(on, 'keys', true)
+    return await responseJson(client.sharing.keys.$post({ json }))
+  })
   if (output.json) return printJson(output, created)
   output.out.line(created.key)
   const { network, address } = await places.ask(on, (client) => responseJson(client.services.$get()))
@@ -86,10 +73,9 @@ export async function addKey(invocation: Invocation<LimitFlags & { service?: str
 
 export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<void> {
   const { flags, output } = invocation
-  await using places = await openPlaces(invocation)
-  const responses = await places.askEach(flags.on === undefined ? placesWithKeys(places) : [flags.on], (client) =>
-    responseJson(client.sharing.keys.$get())
-  )
+  await using places = await openPlaces(invocation, { isForKeys: true })
+  const asked = flags.on === undefined ? await places.withAccess('keys') : [flags.on]
+  const responses = await places.askEach(asked, (client) => responseJson(client.sharing.keys.$get()))
   assertAnswered(responses)
   const unreachable = reportUnreachable(output.err, places, responses.failed)
   const keys = responses.answered.flatMap(({ on, value }) =>
@@ -122,15 +108,20 @@ export async function removeKey(invocation: Invocation<PlaceFlags>): Promise<voi
   const param = { name: args[0] ?? '' }
   const name = plain(param.name)
   refuseOwnerKey(param.name)
-  await using places = await openPlaces(invocation)
-  const responses = await places.askEach([...new Set([...placesWithKeys(places), flags.on ?? HERE])], (client) =>
-    responseJson(client.sharing.keys[':name'].$delete({ param }))
-  )
-  const failed = inUse(places, invocation, responses.failed)
+  await using places = await openPlaces(invocation, { isForKeys: true })
+  const asked = new Set([...(await places.withAccess('keys')), flags.on ?? HERE])
+  const responses = await places.askEach([...asked], async (client, on) => {
+    try {
+      await responseJson(client.sharing.keys[':name'].$delete({ param }))
+    } finally {
+      await places.noteKeys(on, client)
+    }
+  })
+  const { failed } = responses
   if (failed.length > 0)
     for (const { on } of responses.answered) output.err.line(`${name} is removed on ${places.label(on)}`)
   assertConfirmed(places, failed, `${name} is removed`)
-  assertAnswered({ ...responses, failed })
+  assertAnswered(responses)
   if (output.json) return printJson(output, { removed: true })
   output.err.line(`${name} can no longer use the services`)
 }
@@ -141,9 +132,10 @@ export async function invite(invocation: Invocation<LimitFlags>): Promise<void> 
   const json = { service, name, ...limitsOf(flags) }
   refuseOwnerKey(name)
   await using places = await openPlaces(invocation)
-  const responses = await places.askEach(places.meant(service, flags.on), (client) =>
-    responseJson(client.sharing.invitations.$post({ json }))
-  )
+  const responses = await places.askEach(places.meant(service, flags.on), async (client, on) => {
+    await places.noteAccess(on, 'keys', true)
+    return await responseJson(client.sharing.invitations.$post({ json }))
+  })
   assertAnswered(responses)
   const { answered, failed } = responses
   const invitedOn = answered.map(({ on }) => on)
@@ -176,19 +168,32 @@ export async function join(invocation: Invocation<{ name?: string }>): Promise<v
   output.err.line(`  export OPENAI_BASE_URL=${address} OPENAI_API_KEY=${key}`)
 }
 
-/** With `--on`, forgets a place of the user's own service without asking it. */
 export async function leave(invocation: Invocation<PlaceFlags>): Promise<void> {
   const { flags, args, output } = invocation
+  if (flags.on !== undefined) return await leavePlace(invocation, flags.on)
   const param = { name: args[0] ?? '' }
   const name = plain(param.name)
   const client = await connect(invocation)
   const { joined } = await responseJson(client.services.$get())
-  if (flags.on === undefined && joined.some((view) => view.name === param.name && view.places !== undefined))
+  if (joined.some((view) => view.name === param.name && view.places !== undefined))
     throw new UsageError(`${name} is your own service`, `stop it with: swarm serve stop ${name}`)
-  const query = flags.on === undefined ? {} : { on: flags.on }
-  const left = await responseJson(client.sharing.joined[':name'].$delete({ param, query }))
+  const left = await responseJson(client.sharing.joined[':name'].$delete({ param, query: {} }))
   if (output.json) return printJson(output, left)
-  output.err.line(`${name}${flags.on === undefined ? '' : ` on ${flags.on}`} is no longer used`)
+  output.err.line(`${name} is no longer used`)
+}
+
+/** Forgets a place of the user's own service without asking it. The service may have been stopped before. */
+async function leavePlace(invocation: Invocation<PlaceFlags>, on: string): Promise<void> {
+  const { args, output } = invocation
+  const param = { name: args[0] ?? '' }
+  await using places = await openPlaces(invocation)
+  const hadAccess = await places.giveUp(on)
+  const isJoined = places.list.joined.some((view) => view.name === param.name && view.places?.includes(on))
+  if (isJoined || !hadAccess)
+    await responseJson(places.client.sharing.joined[':name'].$delete({ param, query: { on } }))
+  if (output.json) return printJson(output, { left: true })
+  output.err.line(`${plain(param.name)} on ${on} is no longer used`)
+  if (hadAccess) output.err.line('its keys and its port are forgotten, not revoked')
 }
 
 export async function openToNetwork(invocation: Invocation<PlaceFlags>): Promise<void> {
@@ -196,7 +201,10 @@ export async function openToNetwork(invocation: Invocation<PlaceFlags>): Promise
   const listener = parseListener(args[0] ?? '')
   await using places = await openPlaces(invocation)
   const on = placeOfPort(places, flags)
-  const opened = await places.ask(on, (client) => responseJson(client.sharing.network.$put({ json: listener })))
+  const opened = await places.ask(on, async (client) => {
+    await places.noteAccess(on, 'port', true)
+    return await responseJson(client.sharing.network.$put({ json: listener }))
+  })
   if (output.json) return printJson(output, opened)
   const onFlag = flags.on === undefined ? '' : ` --on ${on}`
   output.out.line(`${urlOf(opened.network ?? listener, hostnameOf(places, on))}/v1`)
@@ -207,9 +215,12 @@ export async function openToNetwork(invocation: Invocation<PlaceFlags>): Promise
 export async function closeToNetwork(invocation: Invocation<PlaceFlags>): Promise<void> {
   const { flags, output } = invocation
   await using places = await openPlaces(invocation)
-  const closing = flags.on === undefined ? placesWithKeys(places) : [flags.on]
-  const responses = await places.askEach(closing, (client) => responseJson(client.sharing.network.$delete()))
-  assertConfirmed(places, inUse(places, invocation, responses.failed), 'its port is closed')
+  const closing = flags.on === undefined ? await places.withAccess('port') : [flags.on]
+  const { failed } = await places.askEach(closing, async (client, on) => {
+    await responseJson(client.sharing.network.$delete())
+    await places.noteAccess(on, 'port', false)
+  })
+  assertConfirmed(places, failed, 'its port is closed')
   if (output.json) return printJson(output, {})
   const where = flags.on === undefined ? '' : ` on ${places.label(flags.on)}`
   output.err.line(`the services${where} are now accessible only from this machine and invited nodes`)

@@ -3,7 +3,7 @@ import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
 import { table, type TableSink } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
-import { isOwnerKey } from './owner-key.ts'
+import { isOwnerKey } from '../../remote/services/access.ts'
 
 /**
  * On a narrow terminal, a column is truncated to no less than `least` characters, or dropped in order of `leaveOut`.

@@ -6,11 +6,8 @@ import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
 import { type Action, type Invocation, subcommandAdder, withCommonFlags, wrapActions } from '../../command/command.ts'
 import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
-import { HERE, runsOnHost } from '../../remote/commands.ts'
+import { HERE, LOCAL_SERVE_COMMANDS, runsOnHost } from '../../remote/commands.ts'
 import { type Naming, namingOf } from '../places/commands.ts'
-
-/** These commands reach the places of a service themselves. */
-const SERVE_COMMAND = /^serve(?! join| schema)/
 
 /** Creates the root `swarm` command, without subcommands. */
 export function swarm(argv: readonly string[]): Command {
@@ -42,7 +39,9 @@ function withHostFlag(action: Action<object>, path: string): Action<{ on?: strin
     const command = path.replace('swarm ', '')
     const naming = namingOf(command, { ...invocation, flags })
     if (host === undefined) return await (naming ? runInEitherPlace(naming, action, invocation) : action(invocation))
-    const isServe = SERVE_COMMAND.test(command)
+    const [group, subcommand = ''] = command.split(' ')
+    // These commands reach the places of a service themselves.
+    const isServe = group === 'serve' && !LOCAL_SERVE_COMMANDS.includes(subcommand)
     const placedFlags = isServe ? { ...flags, on: host } : flags
     if (on === HERE && (isServe || naming !== undefined)) {
       const { SWARM_ON: _, ...env } = invocation.env

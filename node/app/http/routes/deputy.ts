@@ -9,9 +9,11 @@ import { accept } from '../validate.ts'
 
 export function deputyRoutes({ deputy }: ApiContext) {
   return new Hono()
-    .get('/', accept('query', DeputyQuery), async (c) =>
-      c.json({ deputy: await deputy.view(c.req.valid('query').waitMs) })
-    )
+    .get('/', accept('query', DeputyQuery), async (c) => {
+      const view = await deputy.view(c.req.valid('query').waitMs)
+      const untoldHosts = deputy.untoldHosts()
+      return c.json({ deputy: view, untoldHosts: untoldHosts.length === 0 ? undefined : untoldHosts })
+    })
     .put('/', accept('json', UseDeputySchema), async (c) => {
       await deputy.use(c.req.valid('json').host)
       return c.json({ deputy: await deputy.view() })

@@ -27,6 +27,9 @@ export function sharingRoutes({ services }: ApiContext) {
       await services.sharing.leave(c.req.valid('param').name, c.req.valid('query').on)
       return c.json({ left: true })
     })
+    .get('/joined/:name', name, accept('query', LeaveQuery), async (c) =>
+      c.json({ isAdmitted: await services.sharing.isAdmitted(c.req.valid('param').name, c.req.valid('query').on) })
+    )
     .put('/network', accept('json', ListenSchema), async (c) =>
       c.json(await services.sharing.listen(c.req.valid('json')))
     )

@@ -4,7 +4,7 @@
  */
 import { within } from '../../../core/waiting.ts'
 import { REPORT_WAIT_MS, sectionOf } from '../../../deputies/list.ts'
-import type { DeputyView } from '../../../deputies/own/schema.ts'
+import type { DeputyView, Host } from '../../../deputies/own/schema.ts'
 import type { ServiceList } from '../../../workloads/serving/services.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -17,6 +17,7 @@ import { type ApiClient, apiClient, responseJson } from '../../http/client.ts'
 import { warn } from '../../terminal/output.ts'
 import { DEPUTY, HERE } from '../commands.ts'
 import type { HostLink } from '../host-link.ts'
+import { ACCESS_KINDS, type AccessKind, AccessRecord, isOwnerKey } from './access.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** For a host that has just failed to send its deputy's report. */
@@ -43,6 +44,16 @@ interface PlacesOptions {
   node: NodeLocation
   /** Of this machine's node. */
   client: ApiClient
+  /** A restored node hides its services until the restore is confirmed, but its keys can be revoked before. */
+  isForKeys?: boolean
+}
+
+/** What this machine's node knows when a command begins. */
+interface LocalState {
+  peer: string
+  list: ServiceList
+  deputy: DeputyView | undefined
+  untoldHosts: Host[]
 }
 
 export class ServicePlaces implements AsyncDisposable {
@@ -50,20 +61,25 @@ export class ServicePlaces implements AsyncDisposable {
   /** Of this machine's node, when the command began. */
   readonly list: ServiceList
   readonly deputy: DeputyView | undefined
+  /** This machine's node. */
+  readonly peer: string
+  readonly #untoldHosts: Host[]
   readonly #options: PlacesOptions
   readonly #clients = new Map<string, Promise<ApiClient>>()
   readonly #connections = new AsyncDisposableStack()
 
   static async open(options: PlacesOptions): Promise<ServicePlaces> {
     const { client } = options
-    const [list, { deputy }] = await Promise.all([
-      responseJson(client.services.$get()),
-      responseJson(client.deputy.$get({ query: { waitMs: String(REPORT_WAIT_MS) } }))
-    ])
-    return new ServicePlaces(options, list as ServiceList, deputy)
+    // The deputy is first, because its host may report a loss, which changes the list.
+    const query = { waitMs: String(REPORT_WAIT_MS) }
+    const { deputy, untoldHosts = [] } = await responseJson(client.deputy.$get({ query }))
+    const [list, { peer }] = await Promise.all([localList(options), responseJson(client.status.$get())])
+    return new ServicePlaces(options, { peer, list, deputy, untoldHosts })
   }
 
-  constructor(options: PlacesOptions, list: ServiceList, deputy: DeputyView | undefined) {
+  constructor(options: PlacesOptions, { peer, list, deputy, untoldHosts }: LocalState) {
+    this.peer = peer
+    this.#untoldHosts = untoldHosts
     this.#options = options
     this.client = options.client
     this.list = list
@@ -98,7 +114,44 @@ export class ServicePlaces implements AsyncDisposable {
   /** `this machine`, or the name of the host. */
   label(on: string): string {
     if (on === HERE) return 'this machine'
-    return plain(on === DEPUTY ? (this.deputy?.host.name ?? 'your former deputy') : on)
+    if (on === DEPUTY) return plain(this.deputy?.host.name ?? 'your deputy')
+    return plain(this.#untoldHost(on)?.name ?? on)
+  }
+
+  /** Every place where guests may have keys, or a port. A removed deputy counts until its host has deleted it. */
+  async withAccess(kind: AccessKind): Promise<string[]> {
+    const exists = (on: string): boolean => !on.startsWith(DEPUTY) || this.#untoldHost(on) !== undefined
+    const remembered = (await new AccessRecord(this.peer, kind).places()).filter(exists)
+    return [...new Set([...this.all, HERE, ...(this.deputy?.report === undefined ? [] : [DEPUTY]), ...remembered])]
+  }
+
+  /** Call before a place gives access, and once it has confirmed that it gives none. */
+  async noteAccess(on: string, kind: AccessKind, hasAccess: boolean): Promise<void> {
+    if (on === HERE) return
+    const record = new AccessRecord(this.peer, kind)
+    const place = on === DEPUTY && this.deputy !== undefined ? deputyAt(this.deputy.host) : on
+    await (hasAccess ? record.add(place) : record.delete(place))
+  }
+
+  /** Notes whether a place has keys of guests. If it does not say, it may have some. */
+  async noteKeys(on: string, { sharing }: ApiClient): Promise<void> {
+    const listed = await responseJson(sharing.keys.$get()).catch(() => undefined)
+    await this.noteAccess(on, 'keys', listed?.keys.some(({ name }) => !isOwnerKey(name)) ?? true)
+  }
+
+  /**
+   * Forgets the keys and the port of a place that is gone for good. For `@deputy`, those of the removed deputies.
+   * @returns whether any were remembered
+   */
+  async giveUp(on: string): Promise<boolean> {
+    const gone = on === DEPUTY ? this.#untoldHosts.map(deputyAt) : [on]
+    let wasRemembered = false
+    for (const record of ACCESS_KINDS.map((kind) => new AccessRecord(this.peer, kind)))
+      for (const place of (await record.places()).filter((each) => gone.includes(each))) {
+        await record.delete(place)
+        wasRemembered = true
+      }
+    return wasRemembered
   }
 
   /** Reuses a connection that the command already has. */
@@ -133,7 +186,7 @@ export class ServicePlaces implements AsyncDisposable {
     for (const [index, result] of settled.entries()) {
       const on = places[index] ?? HERE
       if (result.status === 'fulfilled') responses.answered.push({ on, value: result.value })
-      else responses[this.#isAbsent(on, result.reason) ? 'absent' : 'failed'].push({ on, error: result.reason })
+      else responses[isAbsent(result.reason) ? 'absent' : 'failed'].push({ on, error: result.reason })
     }
     return responses
   }
@@ -172,10 +225,26 @@ export class ServicePlaces implements AsyncDisposable {
     return message.includes(this.label(on)) ? message : `on ${this.label(on)}: ${message}`
   }
 
+  /** @param change such as `chat is stopped` */
+  unconfirmedError(failed: readonly PlaceFailure[], change: string): CliError {
+    const problems = failed.map(
+      (failure) => `${this.label(failure.on)} has not confirmed that ${change}: ${this.problemText(failure)}`
+    )
+    const on = failed.findLast((failure) => failure.on !== HERE)?.on ?? HERE
+    const leave = `swarm serve leave SERVICE --on ${this.#untoldHost(on) === undefined ? on : DEPUTY}`
+    const giveUp = on === DEPUTY ? 'swarm deputy remove' : leave
+    const hint = `repeat this when it is back; if it is gone for good, run: ${giveUp}`
+    return internalError('ERR_HOST_UNCONFIRMED', problems.join('; '), hint)
+  }
+
   /** Stops a service in these places, and makes this node forget those where it is gone. */
   async stop(name: string, places: readonly string[]): Promise<Responses<Pick<ServiceView, 'cost'>>> {
     const param = { service: name }
-    const responses = await this.askEach(places, async (client) => {
+    const responses = await this.askEach(places, async (client, on) => {
+      if (on !== HERE) {
+        await this.noteKeys(on, client)
+        if ((await responseJson(client.services.$get())).network !== undefined) await this.noteAccess(on, 'port', true)
+      }
       // Fetch the cost first, since the node deletes it with the service. A failure here must not prevent the stop.
       const view = await responseJson(client.services[':service'].$get({ param })).catch(() => undefined)
       await responseJson(client.services[':service'].$delete({ param }))
@@ -197,20 +266,26 @@ export class ServicePlaces implements AsyncDisposable {
     return sectionOf(this.deputy?.report, 'services').rows
   }
 
-  #isAbsent(on: string, error: unknown): boolean {
-    return (on === DEPUTY && this.deputy === undefined) || ABSENT_CODES.includes(describeFailure(error).code)
+  #untoldHost(on: string): Host | undefined {
+    return this.#untoldHosts.find((host) => deputyAt(host) === on)
   }
 
   async #connect(on: string): Promise<ApiClient> {
     const { node, invocation } = this.#options
     const link = this.#connections.use(await this.#openLink(on))
     const { serveProxy } = await import('../proxy-socket.ts')
-    return apiClient(this.#connections.use(await serveProxy(link, node, invocation, on === DEPUTY)).socket)
+    const { socket, results } = this.#connections.use(await serveProxy(link, node, invocation, on === DEPUTY))
+    // Another machine would call the service and its keys unknown, which counts as a confirmation.
+    const detour = results.detour(link, 'service')
+    if (detour !== undefined) throw unreachableError(`${detour.problem}; ${detour.advice}`)
+    return apiClient(socket)
   }
 
   async #openLink(on: string): Promise<HostLink> {
     const { deputy } = this
     const { node, invocation } = this.#options
+    if (this.#untoldHost(on) !== undefined)
+      throw unreachableError(`${this.label(on)} has not deleted your former deputy yet`)
     if (on !== DEPUTY)
       return await (await import('../ssh-link.ts')).openSshLink(on, (text) => warn(invocation.output.err, text))
     if (deputy === undefined) throw new UsageError('you have no deputy', '`swarm deputy hosts` lists who would run one')
@@ -220,6 +295,25 @@ export class ServicePlaces implements AsyncDisposable {
       throw unreachableError(hostProblem(deputy))
     })
   }
+}
+
+async function localList({ client, invocation, isForKeys }: PlacesOptions): Promise<ServiceList> {
+  try {
+    return (await responseJson(client.services.$get())) as ServiceList
+  } catch (error) {
+    if (isForKeys !== true || describeFailure(error).code !== 'ERR_RESTORE_UNCONFIRMED') throw error
+    warn(invocation.output.err, 'until you confirm the restore, name an SSH host that runs a service with --on')
+    return { address: '', key: '', services: [], joined: [] }
+  }
+}
+
+/** Names a deputy also after its removal, when `@deputy` may be another. */
+function deputyAt({ peer }: Host): string {
+  return `${DEPUTY}:${peer}`
+}
+
+function isAbsent(error: unknown): boolean {
+  return ABSENT_CODES.includes(describeFailure(error).code)
 }
 
 function unreachableError(message: string): CliError {
