@@ -16,7 +16,7 @@ async function setUp(t: ExecutionContext, answer: (body: object, res: ServerResp
   await new Promise<void>((resolve) => gateway.listen(0, '127.0.0.1', resolve))
   t.teardown(() => gateway.close())
   const url = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}/qwen`
-  const services = { view: async () => ({ url }), list: async () => ({ key: 'sk-1' }) }
+  const services = { view: async () => ({ url }), list: async () => ({ key: 'sk-1', joined: [] }) }
   const api = createApi({ services, onFault: () => {} } as unknown as ApiContext, '0.2.0')
   const ask = async (): Promise<Response> =>
     await api.request('/v1/services/qwen/chat', {

@@ -16,8 +16,8 @@ import type { HostedDeputy } from './hosted-deputy.ts'
 export const MAX_GUESTS_PER_DEPUTY = 256
 /** Half of the node's connections. The others remain for jobs, and for the commands of deputies' users. */
 const MAX_GUESTS = 512
-/** Leaves a guest's node the time to try a standby. */
-const ADMISSION_MS = 4000
+/** A guest's node tries its standby earlier. */
+const ADMISSION_MS = 15_000
 
 type ChannelOf = (user: PeerId) => HostedDeputy['guestChannel']
 

@@ -7,6 +7,7 @@ import type { Invitation } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { Connections, isConnectionLimitError, type ReplicaRequest } from '../base/replicas/connections.ts'
 import { modelsIn } from '../base/replicas/model-list.ts'
+import { NOT_READY_HEADER } from './gateway/target.ts'
 
 /** A model may think for minutes, so silence only leads to a probe. Together they stay below ten seconds. */
 const SILENCE_MS = 2_000
@@ -26,10 +27,15 @@ export const MODELS_REQUEST = {
   body: Buffer.alloc(0)
 } as const
 
+/** `gone` also means a gateway that no longer has the service. */
+export type GatewayState = 'up' | 'not-ready' | 'gone'
+
 export class InvitingNode {
   /** The invitation in its original text form. */
   readonly text: string
   readonly invitation: Invitation
+  /** What its last probe found. */
+  state: GatewayState = 'up'
   readonly #node: Pick<SwarmNode, 'invited'>
   #open: { connections: Connections; ended: AbortController }
   #heardAt = Number.NEGATIVE_INFINITY
@@ -47,9 +53,8 @@ export class InvitingNode {
     this.#open = this.#newConnections()
   }
 
-  /** Whether its last probe found no gateway, or one without the service. */
   get isDown(): boolean {
-    return this.#downSince !== undefined
+    return this.state !== 'up'
   }
 
   /** @param onSilence is called while the request is open and nothing arrives from this gateway */
@@ -68,7 +73,7 @@ export class InvitingNode {
     }
   }
 
-  /** Updates `isDown`. If the gateway is down, its open requests fail. Never rejects. */
+  /** Updates `state`. If the gateway is gone, its open requests fail. Never rejects. */
   async probe(): Promise<void> {
     if (this.#probe === undefined && performance.now() - this.#probedAt < PROBE_FRESH_MS) return
     this.#probe ??= this.#runProbe().finally(() => (this.#probe = undefined))
@@ -89,25 +94,30 @@ export class InvitingNode {
     const startedAt = performance.now()
     // On a busy link, the probe may lose against the responses.
     const isLively = (): boolean => this.#heardAt > Math.max(startedAt, performance.now() - SILENCE_MS)
-    const isUp = await this.#hasService().catch(
-      (error: Error) => isRefusal(error) || isConnectionLimitError(error) || isLively()
+    this.state = await this.#fetchState().catch((error: Error) =>
+      isRefusal(error) || isConnectionLimitError(error) || isLively() ? 'up' : 'gone'
     )
     const now = performance.now()
     this.#probedAt = now
-    this.#downSince = isUp ? undefined : (this.#downSince ?? now)
+    this.#downSince = this.isDown ? (this.#downSince ?? now) : undefined
     clearTimeout(this.#retryTimer)
     if (this.#downSince === undefined || this.#closed.signal.aborted) return
-    this.#endConnections('it does not answer')
-    this.#open = this.#newConnections()
+    if (this.state === 'gone') {
+      this.#endConnections('it does not answer')
+      this.#open = this.#newConnections()
+    }
     const retryMs = Math.min(MAX_RETRY_MS, Math.max(MIN_RETRY_MS, (now - this.#downSince) / 10))
     this.#retryTimer = setTimeout(() => void this.probe(), retryMs).unref()
   }
 
   /** A refused key does not count against the gateway: its user must see that error. */
-  async #hasService(): Promise<boolean> {
+  async #fetchState(): Promise<GatewayState> {
+    const { service } = this.invitation
     const response = await this.#send({ ...MODELS_REQUEST, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
-    if (response.statusCode === 200) return (await modelsIn(response)).models.includes(this.invitation.service)
-    return response.resume().statusCode !== 503
+    if (response.statusCode !== 200) return response.resume().statusCode === 503 ? 'gone' : 'up'
+    if (!(await modelsIn(response)).models.includes(service)) return 'gone'
+    const notReady = String(response.headers[NOT_READY_HEADER] ?? '').split(',')
+    return notReady.includes(service) ? 'not-ready' : 'up'
   }
 
   async #send(request: ReplicaRequest): Promise<IncomingMessage> {

@@ -89,8 +89,11 @@ export class JoinedServices {
     return await this.#changeQueue.run(async () => {
       const existing = this.#joined.get(localName)
       const isOthers = existing !== undefined && this.placesOf(localName).length === 0
-      if (place.on === undefined ? isTaken(localName) || existing !== undefined : isOthers) {
-        const message = `this node already has a service ${localName}: choose another name for this one with --name`
+      // A new invitation of the same node replaces the old one, as after a standby was added.
+      const isRenewal = isOthers && existing.nodes.some((old) => nodes.some((node) => isSameService(node, old)))
+      if (place.on === undefined ? isTaken(localName) || (existing !== undefined && !isRenewal) : isOthers) {
+        const leave = isOthers ? `, or run \`swarm serve leave ${localName}\`` : ''
+        const message = `this node already has a service ${localName}: choose another name for this one with --name${leave}`
         throw new WorkloadError('service', 'NAME_TAKEN', message)
       }
       const joined = existing ?? new JoinedService(localName, nodes)
@@ -172,4 +175,8 @@ export class JoinedServices {
       entries.map(({ nodes, ...entry }) => ({ ...entry, invitation: nodes.map(({ text }) => text).join(',') }))
     )
   }
+}
+
+function isSameService({ invitation: a }: InvitingNode, { invitation: b }: InvitingNode): boolean {
+  return a.peer === b.peer && a.service === b.service
 }

@@ -8,7 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import { ownValue } from '../../../protocol/own-value.ts'
 import type { Refusal } from '../base/api-errors.ts'
 import type { ReplicaRequest } from '../base/replicas/connections.ts'
-import { type Backend, BackendGoneError, type Limits } from './gateway/backend.ts'
+import { type Backend, BackendGoneError, BackendRefusedError, type Limits } from './gateway/backend.ts'
 import { Load } from '../base/replicas/load.ts'
 import { type ContextLengths, modelsIn } from '../base/replicas/model-list.ts'
 import { Prefixes } from './gateway/prefixes.ts'
@@ -25,7 +25,7 @@ const MODELS_TTL_MS = 60_000
 const MODELS_TIMEOUT_MS = 20_000
 /** Requests for unknown models refresh it at most this often. */
 const MODELS_FRESH_MS = 1_000
-/** What a gateway answers if it no longer has the service, or is stopping. */
+/** What a gateway answers if it no longer has the service, has no replica, or is stopping. */
 const GONE_STATUSES = new Set([403, 503])
 
 /** A service of another node that this node may use. */
@@ -101,8 +101,10 @@ export class JoinedService implements Served, Backend {
   async hold(): Promise<Refusal | undefined> {
     await Promise.all(this.nodes.map(async (node) => await node.probe()))
     if (this.ready().length > 0) return undefined
-    const message = `the node that serves ${this.name} does not answer, or no longer runs it; try again later, or ask its owner`
-    return { status: 503, code: 'not_ready', message }
+    const problem = this.nodes.some(({ state }) => state === 'not-ready')
+      ? `no replica of ${this.name} is ready yet`
+      : `the node that serves ${this.name} does not answer, or no longer runs it`
+    return { status: 503, code: 'not_ready', message: `${problem}; try again later, or ask its owner` }
   }
 
   onRequestFailed(): void {
@@ -128,7 +130,7 @@ export class JoinedService implements Served, Backend {
         if (request.signal.aborted) throw error
         this.#probeAll()
         await node.probe()
-        if (!node.isDown) throw error
+        if (!node.isDown) throw isRefusal(error as Error) ? invalidInvitation(node) : error
       }
     }
     throw new BackendGoneError(`the node that serves ${this.name} does not answer`)
@@ -169,10 +171,16 @@ export class JoinedService implements Served, Backend {
   }
 }
 
-function checkedResponse({ invitation: { service } }: InvitingNode, response: IncomingMessage): IncomingMessage {
+function invalidInvitation({ invitation }: InvitingNode): BackendRefusedError {
+  const message = `the invitation to ${invitation.service} is no longer valid; ask for a new one`
+  return new BackendRefusedError({ status: 401, code: 'invalid_api_key', message })
+}
+
+function checkedResponse(node: InvitingNode, response: IncomingMessage): IncomingMessage {
+  const { service } = node.invitation
   if (response.statusCode === 401) {
     response.resume()
-    throw new Error(`the invitation to ${service} is no longer valid; ask for a new one`)
+    throw invalidInvitation(node)
   }
   const { location } = response.headers
   if (location?.startsWith(`/${service}/`) === true) response.headers.location = location.slice(service.length + 1)

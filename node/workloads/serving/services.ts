@@ -342,7 +342,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   /** The services as the gateway sees them. Of two with one name, the owner's requests go to the first. */
   served(): Served[] {
-    const local = this.all.map((service) => servedAs(service.setup.name, service))
+    const local = this.all.map((service) => ({
+      ...servedAs(service.setup.name, service),
+      lacksReplicas: rangeOf(service.setup).min > 0 && service.ready().length === 0
+    }))
     const preferred: Served[] = []
     const others: Served[] = []
     for (const one of this.joined.all) {
@@ -378,7 +381,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const service = this.get(name)
     if (service !== undefined) return service
     this.damage.check(name)
-    const message = `this node has no service ${name}; \`swarm serve list\` shows its services`
+    const isOthers = this.joined.all.some((one) => one.name === name) && this.joined.placesOf(name).length === 0
+    const message = isOthers
+      ? `${name} is a service of another node; to stop using it: swarm serve leave ${name}`
+      : `this node has no service ${name}; \`swarm serve list\` shows its services`
     throw new WorkloadError('service', 'UNKNOWN', message)
   }
 }

@@ -9,6 +9,10 @@ const STANDBY = { replicas: { min: 0, max: 1 } }
 
 type Place = Awaited<ReturnType<typeof setUp>>
 
+async function succeeds(request: Promise<void>): Promise<boolean> {
+  return (await Promise.allSettled([request]))[0].status === 'fulfilled'
+}
+
 async function start(t: ExecutionContext) {
   t.timeout(120_000)
   const host = await setUp(t, openAiEngine())
@@ -68,13 +72,36 @@ for (const places of [1, 2])
     standby.node.isAsleep = true
     await t.throwsAsync(chat(guest), { message: /the node that serves chat does not answer/ })
     host.node.isAsleep = false
-    const works = async (): Promise<boolean> =>
-      await chat(guest).then(
-        () => true,
-        () => false
-      )
-    t.true(await eventually(works, 60_000, 200))
+    t.true(await eventually(async () => await succeeds(chat(guest)), 60_000, 200))
   })
+
+test('a guest stays with the standby until the first has a replica, but a suspended service is final', async (t) => {
+  const { host, standby, guest, invite, chat, requestsAt, returnsTo } = await start(t)
+  await guest.services.sharing.join(`${await invite(host)},${await invite(standby)}`)
+  await host.services.change('chat', { replicas: 0 })
+  await until(host.services, ({ replicas }) => replicas.length === 0)
+  await t.throwsAsync(chat(guest), { message: /^503/ })
+  t.is(await requestsAt(standby), 0)
+  host.node.isBusy = true
+  await host.services.change('chat', { replicas: 1 })
+  t.true(await eventually(async () => await succeeds(chat(guest)), 60_000, 200))
+  await chat(guest)
+  t.is(await requestsAt(standby), 2)
+  host.node.isBusy = false
+  for (const job of host.node.running) host.node.end(job, 'no-provider')
+  t.true(await returnsTo(guest, host))
+})
+
+test("a new invitation of the same node replaces a guest's old one, and another node's does not", async (t) => {
+  const { host, standby, guest, invite, chat } = await start(t)
+  await guest.services.sharing.join(await invite(host))
+  const second = await invite(standby)
+  await t.throwsAsync(guest.services.sharing.join(second), { message: /swarm serve leave chat/ })
+  await t.throwsAsync(guest.services.stop('chat'), { message: /swarm serve leave chat/ })
+  await host.services.sharing.removeKey('carol')
+  await guest.services.sharing.join(`${await invite(host)},${second}`)
+  await t.notThrowsAsync(chat(guest))
+})
 
 test('a rate limit or a removed key at the first gateway is final', async (t) => {
   const { host, standby, guest, invite, chat, requestsAt } = await start(t)
@@ -82,7 +109,7 @@ test('a rate limit or a removed key at the first gateway is final', async (t) =>
   await chat(guest)
   await t.throwsAsync(chat(guest), { instanceOf: OpenAI.RateLimitError })
   await host.services.sharing.removeKey('carol')
-  await t.throwsAsync(chat(guest), { message: /no longer valid/ })
+  await t.throwsAsync(chat(guest), { message: /^401 .*no longer valid/ })
   t.is(await requestsAt(standby), 0)
 })
 

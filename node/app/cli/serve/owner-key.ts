@@ -40,7 +40,7 @@ export async function joinOwnService(places: ServicePlaces, on: string, submitte
     const { on: place } = view
     await joinIn(places, place, name, isStandby).catch((cause: unknown) => {
       const problem = `${name} runs on ${places.label(place)}, but this machine cannot use it: ${plain(describeFailure(cause).message)}`
-      const hint = `repeat this command, or stop it with: swarm serve stop ${name} --on ${place}`
+      const hint = `both nodes must be in one network and reach each other (see swarm peers); then repeat this command, or stop it with: swarm serve stop ${name} --on ${place}`
       throw internalError('ERR_SERVICE_NOT_JOINED', problem, hint, { cause })
     })
   }

@@ -85,6 +85,7 @@ test('a service on a host has the local URL and key, and only a standby starts b
   await serve('--on gpubox --replicas 2')
   t.like(await host.keys(), [{ node: ownKey?.node }], 'and renews a lost one')
 
+  t.regex((await run('serve invite chta carol', 2)).stderr, /the services are chat/)
   t.regex((await serve('--replicas 2', 2)).stderr, /repeat the command with --on gpubox/)
   t.deepEqual((await laptop.list()).services, [])
   t.regex((await run('cancel chat', 2)).stderr, /swarm serve stop chat/)
@@ -115,6 +116,7 @@ test('guests are invited and removed in each place, and a place that is down is 
   )
 
   setDown(true)
+  t.notRegex((await run('serve key list', 125)).stderr, /no keys/)
   t.regex((await run('serve invite chat dan', 120)).stderr, /dan was not invited: .*gpubox/)
   t.regex((await run('serve key remove carol', 120)).stderr, /gpubox has not confirmed that carol is removed/)
   t.deepEqual(await guestsOf(laptop), [])

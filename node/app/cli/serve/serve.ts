@@ -108,7 +108,9 @@ async function submit(invocation: Invocation<ServeFlags>, local: Invocation<Serv
   const exitCode = await untilReady(places, on, output, view, flags.detach === true)
   const [first = HERE] = order
   if (first !== HERE && confirmed.includes(first) && exitCode !== ExitCode.notStarted)
-    output.err.line(`${places.label(first)} keeps it up; you can close this machine`)
+    output.err.line(
+      `${places.label(first)} keeps it up; you can close this machine${on === HERE ? ', which takes only the standby away' : ''}`
+    )
   return exitCode
 }
 

@@ -11,7 +11,9 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago, count, dateTime, listed } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import type { KeyView } from '../../../workloads/serving/keys.ts'
+import { printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { DEPUTY, HERE } from '../../remote/commands.ts'
 import type { ServicePlaces } from '../../remote/services/places.ts'
@@ -38,9 +40,7 @@ function limitsOf({ requestsPerMinute, tokensPerDay, maxRequests, expires }: Lim
 /** A port and its keys belong to one node: the first place of these services, or of all. */
 function placeOfPort(places: ServicePlaces, { on }: PlaceFlags, services: readonly string[] = []): string {
   if (on !== undefined) return on
-  const firsts = [
-    ...new Set((services.length > 0 ? services : places.names).flatMap((name) => places.of(name)[0] ?? []))
-  ]
+  const firsts = [...new Set((services.length > 0 ? services : places.names).map((name) => places.meant(name)[0]))]
   if (firsts.length <= 1) return firsts[0] ?? HERE
   throw new UsageError(
     `the services run on ${listed(firsts.map((first) => places.label(first)))}, and each place has its own port and keys`,
@@ -71,7 +71,7 @@ export async function addKey(invocation: Invocation<LimitFlags & { service?: str
   )
 }
 
-export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<void> {
+export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<number> {
   const { flags, output } = invocation
   await using places = await openPlaces(invocation, { isForKeys: true })
   const asked = flags.on === undefined ? await places.withAccess('keys') : [flags.on]
@@ -81,11 +81,17 @@ export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<void
   const keys = responses.answered.flatMap(({ on, value }) =>
     value.keys.filter(({ name }) => !isOwnerKey(name)).map((key) => ({ ...key, ...(on !== HERE && { on }) }))
   )
-  if (output.json) return printJson(output, { keys, ...unreachable })
-  if (keys.length === 0) return output.err.line('no keys yet; create one: swarm serve key add NAME')
+  const isComplete = responses.failed.length === 0
+  if (output.json) printJson(output, { keys, ...unreachable })
+  else if (keys.length > 0) printKeys(output.out, places, keys)
+  else if (isComplete) output.err.line('no keys yet; create one: swarm serve key add NAME')
+  return isComplete ? ExitCode.ok : ExitCode.badResult
+}
+
+function printKeys(out: Sink, places: ServicePlaces, keys: ReadonlyArray<KeyView & PlaceFlags>): void {
   const whereColumn = { head: 'WHERE', cell: (key: PlaceFlags) => places.whereText(key) }
   const now = Date.now()
-  printTable(output.out, keys, [
+  printTable(out, keys, [
     { head: 'NAME', least: 8, cell: ({ name }) => plain(name) },
     ...(keys.some(({ on }) => on !== undefined) ? [whereColumn] : []),
     { head: 'KIND', leaveOut: 1, cell: ({ kind }) => kind },

@@ -105,9 +105,10 @@ export class ServicePlaces implements AsyncDisposable {
     return [...new Set([...joined, ...(this.list.services.some(isNamed) ? [HERE] : []), ...reported])]
   }
 
-  /** The place of `--on`, or else those of the service. Without any, this machine's node says what is wrong. */
+  /** The place of `--on`, or else those of the service. Without any, a node with services says what is wrong. */
   meant(name: string, on?: string): [string, ...string[]] {
-    const [first = HERE, ...others] = on === undefined ? this.of(name) : [on]
+    const hasOwn = this.list.services.length + (this.list.damaged?.length ?? 0) > 0
+    const [first = hasOwn ? HERE : (this.all[0] ?? HERE), ...others] = on === undefined ? this.of(name) : [on]
     return [first, ...others]
   }
 

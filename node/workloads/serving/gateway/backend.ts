@@ -1,5 +1,6 @@
 /** A service's replica and its limits, for both requests and batches. */
 import type { IncomingMessage } from 'node:http'
+import type { Refusal } from '../../base/api-errors.ts'
 import type { ReplicaRequest } from '../../base/replicas/connections.ts'
 import type { HasLoad } from '../../base/replicas/load.ts'
 import type { LlamaCpp } from '../../base/replicas/model-list.ts'
@@ -21,6 +22,16 @@ export interface Backend extends HasLoad {
 
 /** A backend has withdrawn from its service's `ready`, so the request continues as if it had never been there. */
 export class BackendGoneError extends Error {}
+
+/** A backend does not accept this node, and the client gets this refusal. */
+export class BackendRefusedError extends Error {
+  readonly refusal: Refusal
+
+  constructor(refusal: Refusal) {
+    super(refusal.message)
+    this.refusal = refusal
+  }
+}
 
 /** Concurrency limits per replica. */
 export interface Limits {

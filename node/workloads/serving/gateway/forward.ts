@@ -4,7 +4,7 @@ import { abortResponse, relayResponse, type RelayContext } from './answer.ts'
 import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { type ReplicaRequest, isConnectionLimitError } from '../../base/replicas/connections.ts'
 import { pickFastestReplica, type InFlightRequest } from '../../base/replicas/load.ts'
-import { type Backend, BackendGoneError, type Limits } from './backend.ts'
+import { type Backend, BackendGoneError, BackendRefusedError, type Limits } from './backend.ts'
 import { llamaCppChecks, NO_TOOL_CALL } from './llama-cpp.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
@@ -116,6 +116,7 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
         }
         if (signal.aborted) return giveUp(res, signal, replicaLostError(message))
         if (error instanceof BackendGoneError) continue
+        if (error instanceof BackendRefusedError) return giveUp(res, signal, error.refusal)
         if (isConnectionLimitError(error)) {
           refusal ??= busyError(backends)
           continue

@@ -15,7 +15,15 @@ import { BodyMemoryBudget } from './body-room.ts'
 import { type Callers, type ListenerKind, findCaller } from './callers.ts'
 import type { ServiceMetrics } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
-import { contextLengthOf, namesOf, type Served, servicesFor, normalizeUrl, unknownService } from './target.ts'
+import {
+  contextLengthOf,
+  namesOf,
+  NOT_READY_HEADER,
+  type Served,
+  servicesFor,
+  normalizeUrl,
+  unknownService
+} from './target.ts'
 import { CorsPolicy } from './web-pages.ts'
 
 const STOPPING: Refusal = {
@@ -205,6 +213,8 @@ export class Gateway {
 
 /** @param encodedId the URL-encoded model ID, or '' to list all models */
 function sendModels(res: ServerResponse, services: readonly Served[], encodedId: string): void {
+  const notReady = services.filter(({ lacksReplicas }) => lacksReplicas === true).map(({ name }) => name)
+  if (notReady.length > 0) res.setHeader(NOT_READY_HEADER, notReady.join(','))
   const modelOf = (id: string): object => {
     const length = contextLengthOf(id, services)
     // OpenAI has no such field, so clients read that of vLLM, OpenRouter, Anthropic or llama.cpp.

@@ -18,9 +18,14 @@ export interface Served extends Backends {
   isGiven: (model: string) => boolean
   /** Whether it belongs to another node. Only this node was invited, so guests may not use it. */
   isJoined?: boolean
+  /** Whether it should have a ready replica, but has none, as while its model loads. */
+  lacksReplicas?: boolean
   /** Set if `models` is a cached list of another node. */
   refreshModels?: () => Promise<void>
 }
+
+/** In the response to `/v1/models`: the services that lack replicas, so that a guest's node stays with their standby. */
+export const NOT_READY_HEADER = 'swarm-not-ready'
 
 export interface Target {
   served: Served
