@@ -28,6 +28,9 @@ const MODELS_FRESH_MS = 1_000
 /** What a gateway answers if it no longer has the service, has no replica, or is stopping. */
 const GONE_STATUSES = new Set([403, 503])
 
+/** Stands for the replica in the metrics of forwarded requests. */
+export const INVITING_NODE_ID = 'inviting-node'
+
 /** A service of another node that this node may use. */
 export type JoinedView = z.infer<typeof JoinedSchema>
 
@@ -38,7 +41,7 @@ export class JoinedService implements Served, Backend {
   readonly name: string
   /** In order of preference. Their owner closes them. */
   nodes: InvitingNodes
-  readonly id = 'inviting-node'
+  readonly id = INVITING_NODE_ID
   readonly prefixes = new Prefixes()
   readonly queue = new FairQueue()
   readonly limits = (): Limits => ({ maxRequests: MAX_REQUESTS, parallelRequests: MAX_REQUESTS })

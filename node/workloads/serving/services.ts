@@ -17,7 +17,7 @@ import { knownJob, separatelyUploadedPaths, withListingsOf } from '../base/progr
 import { type Access, type Listener, ServiceAddress, type ServiceAddressOptions } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { Backend } from './gateway/backend.ts'
-import type { JoinedView } from './joined.ts'
+import { INVITING_NODE_ID, type JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Yielding } from './scaling/yielding.ts'
 import { Service } from './service.ts'
@@ -260,7 +260,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   /** @throws WorkloadError UNKNOWN */
   async view(name: string): Promise<ServiceView> {
-    return { ...(await this.#view(name)), figures: await this.address.metricsOf(name) }
+    const view = await this.#view(name)
+    // A standby's node also forwards requests of this name, which the place that answers them counts.
+    const figures = (await this.address.metricsOf(name)).filter(({ replica }) => replica !== INVITING_NODE_ID)
+    return { ...view, figures }
   }
 
   async #view(name: string): Promise<ServiceView> {

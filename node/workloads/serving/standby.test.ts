@@ -149,6 +149,9 @@ test("the owner's requests go to her service on a host before her own standby, a
   await chat(owner)
   await chat(owner)
   t.is(await requestsAt(host), 1)
+  const countAt = async ({ services }: Place): Promise<number> =>
+    ((await services.view('chat')).figures ?? []).reduce((sum, { requests }) => sum + requests, 0)
+  t.deepEqual([await countAt(host), await countAt(owner)], [1, 2])
   host.node.isAsleep = false
   t.true(await returnsTo(owner, host))
   await owner.services.sharing.leave('chat', '@deputy')
