@@ -38,6 +38,7 @@ test('a service that may pause answers what it has, holds new requests, and goes
   await until(services, ({ lacksRoom }) => lacksRoom === true)
   await services.change('chat', { mayPause: true })
   await until(services, ({ replicas }) => replicas.some(({ state }) => state === 'leaving'))
+  t.like(services.served(), [{ lacksReplicas: false }], "a guest's node lets its requests wait too")
   const late = ask({ model: 'chat' })
   unanswered.end('early')
   t.is(await (await early).text(), 'early', 'nothing is cut')

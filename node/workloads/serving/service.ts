@@ -148,14 +148,22 @@ export class Service implements Backends, Workload {
     return this.replicas.ready
   }
 
+  /** Whether it refuses requests for want of a replica, although the user has not scaled it to zero. */
+  get lacksReplicas(): boolean {
+    return rangeOf(this.setup).max > 0 && this.ready().length === 0 && !this.#holdsRequests
+  }
+
+  get #holdsRequests(): boolean {
+    const { min, max } = rangeOf(this.setup)
+    return max > 0 && (min === 0 || this.replicas.isPaused) && this.setup.failure === undefined
+  }
+
   /**
    * Starts a replica if the service is scaled to zero or paused, and resolves when one is ready.
    * @returns the error if the request cannot wait for a replica
    */
   async hold(signal: AbortSignal): Promise<Refusal | undefined> {
-    const { min, max } = rangeOf(this.setup)
-    const mayStart = max > 0 && (min === 0 || this.replicas.isPaused)
-    if (!mayStart || this.setup.failure !== undefined || this.ready().length > 0) return this.whyNone()
+    if (!this.#holdsRequests || this.ready().length > 0) return this.whyNone()
     const replicaReady = this.#held.wait(signal)
     this.scaler.decideNow()
     return await replicaReady

@@ -347,7 +347,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
   served(): Served[] {
     const local = this.all.map((service) => ({
       ...servedAs(service.setup.name, service),
-      lacksReplicas: rangeOf(service.setup).min > 0 && service.ready().length === 0
+      lacksReplicas: service.lacksReplicas
     }))
     const preferred: Served[] = []
     const others: Served[] = []

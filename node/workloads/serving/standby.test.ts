@@ -92,6 +92,42 @@ test('a guest stays with the standby until the first has a replica, but a suspen
   t.true(await returnsTo(guest, host))
 })
 
+test('a guest moves to the standby if a first place that may scale to zero has failed', async (t) => {
+  const { host, standby, guest, invite, chat, requestsAt } = await start(t)
+  await guest.services.sharing.join(`${await invite(host)},${await invite(standby)}`)
+  await host.services.stop('chat')
+  host.node.isBusy = true
+  await host.begin(STANDBY)
+  const hasFailed = async (): Promise<boolean> => {
+    for (const job of host.node.running) host.node.end(job, 'data-failed')
+    return (await host.services.view('chat')).state === 'failed'
+  }
+  t.true(await eventually(hasFailed, 60_000, 50))
+  await chat(guest)
+  t.is(await requestsAt(standby), 1)
+})
+
+test("the owner's request returns to a host that is back before her standby has a replica", async (t) => {
+  const { host, standby: owner, invite, chat, requestsAt } = await start(t)
+  await owner.services.sharing.join(await invite(host), undefined, { on: '@deputy' })
+  await until(owner.services, ({ state }) => state === 'ready')
+  const endJobs = (): void => {
+    for (const job of owner.node.running) owner.node.end(job, 'no-provider')
+  }
+  owner.node.isBusy = true
+  endJobs()
+  const isHostUp = (): boolean => owner.services.joined.all.every((joined) => joined.ready().length > 0)
+  host.node.isAsleep = true
+  const answered = chat(owner)
+  t.true(await eventually(() => !isHostUp(), 60_000, 50))
+  host.node.isAsleep = false
+  t.true(await eventually(isHostUp, 60_000, 50))
+  owner.node.isBusy = false
+  endJobs()
+  await answered
+  t.is(await requestsAt(host), 1)
+})
+
 test("a new invitation of the same node replaces a guest's old one, and another node's does not", async (t) => {
   const { host, standby, guest, invite, chat } = await start(t)
   await guest.services.sharing.join(await invite(host))

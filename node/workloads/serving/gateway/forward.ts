@@ -115,7 +115,10 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
           return false
         }
         if (signal.aborted) return giveUp(res, signal, replicaLostError(message))
-        if (error instanceof BackendGoneError) continue
+        if (error instanceof BackendGoneError) {
+          tried.delete(backend)
+          continue
+        }
         if (error instanceof BackendRefusedError) return giveUp(res, signal, error.refusal)
         if (isConnectionLimitError(error)) {
           refusal ??= busyError(backends)
