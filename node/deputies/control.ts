@@ -55,7 +55,7 @@ export const PortResponseSchema = z.union([
 ])
 export type PortResponse = z.infer<typeof PortResponseSchema>
 
-export const GuestHeader = { key: 'swarm-key', peer: 'swarm-peer' } as const
+export const GuestHeader = { key: 'swarm-key', peer: 'swarm-peer', deputy: 'swarm-deputy' } as const
 export const GuestStatus = { admitted: 200, refused: 403, unavailable: 503 } as const
 
 export interface Start {

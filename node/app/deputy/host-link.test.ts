@@ -75,6 +75,11 @@ const CHANGES: Array<[string, (scene: Scene) => unknown, string]> = [
   ],
   ['the host stops', async ({ host }) => await host.close(), 'gone'],
   ['the deputy is removed', async ({ ask }) => await ask('remove'), 'gone'],
+  [
+    'it is from an earlier deputy',
+    ({ invitation, guest }) => Object.assign(invitation, { peer: guest.node.identity.peer, key: 'swarm-earlier' }),
+    'gone'
+  ],
   ["the deputy's node stops", async ({ deputy }) => await deputy.services.close(), 'gone'],
   ['the deputy hangs', ({ state }) => (state.isHung = true), 'gone']
 ]

@@ -69,7 +69,8 @@ export class HostLink implements ServicesHost {
   async #serveGuest(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Promise<void> {
     try {
       const invited = await this.#invited.promise
-      const accept = await invited.admit(String(headers[GuestHeader.key]), String(headers[GuestHeader.peer]))
+      const header = (name: keyof typeof GuestHeader): string => String(headers[GuestHeader[name]])
+      const accept = await invited.admit(header('key'), header('peer'), header('deputy'))
       stream.respond({ ':status': GuestStatus.admitted })
       accept(httpSocketOf(stream))
     } catch (error) {

@@ -31,11 +31,12 @@ export class Guests {
   }
 
   /** @throws TransferError */
-  async connectInvited({ user, key, from }: DeputyGuest): Promise<Duplex> {
+  async connectInvited({ user, deputy, key, from }: DeputyGuest): Promise<Duplex> {
     const slot = this.#invited.take(user)
     if (slot === undefined) throw new TransferError(TransferErrorCode.busy, 'too many connections of guests')
     try {
-      const stream = await this.#open(user, ControlPath.guest, { [GuestHeader.key]: key, [GuestHeader.peer]: from })
+      const headers = { [GuestHeader.key]: key, [GuestHeader.peer]: from, [GuestHeader.deputy]: deputy }
+      const stream = await this.#open(user, ControlPath.guest, headers)
       return httpSocketOf(stream).once('close', slot.free)
     } catch (error) {
       slot.free()
