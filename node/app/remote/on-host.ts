@@ -3,7 +3,7 @@
  * user's deputy.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Action, Invocation } from '../command/command.ts'
+import type { Invocation } from '../command/command.ts'
 import { internalError, UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
 import { noteDeputy } from '../connection/background-work.ts'
@@ -15,14 +15,18 @@ import { DEPUTY, withDeputy, withHost } from './commands.ts'
 import { openDeputyLink } from './deputy-link.ts'
 import type { HostLink } from './host-link.ts'
 import { serveProxy } from './proxy-socket.ts'
+import type { Detour } from './results.ts'
 import { openSshLink } from './ssh-link.ts'
 
 const STATUS_TIMEOUT_MS = 3000
 
-/** @param on an ssh host, or `DEPUTY` */
+/**
+ * @param on an ssh host, or `DEPUTY`
+ * @param action also learns if the last service went to another machine of this name
+ */
 export async function runOnHost(
   on: string,
-  action: Action<object>,
+  action: (invocation: Invocation<object>, serviceDetour?: Detour) => Promise<number | void>,
   invocation: Invocation<{ quiet?: true }>
 ): Promise<number | void> {
   const { flags, env } = invocation
@@ -38,8 +42,9 @@ export async function runOnHost(
   const rewrite = (message: string): string => (on === DEPUTY ? withDeputy : withHost)(message, host)
   rewriteMessages(rewrite)
   if (on === DEPUTY) noteDeputy(plain(host))
+  const proxied = { ...invocation, env: { ...env, SWARM_API_SOCKET: socket, SWARM_ON: on } }
   try {
-    const exitCode = await action({ ...invocation, env: { ...env, SWARM_API_SOCKET: socket, SWARM_ON: on } })
+    const exitCode = await action(proxied, results.detour(link, 'service'))
     if (proxy.downloadFailure !== undefined) throw proxy.downloadFailure
     return exitCode
   } catch (cause) {

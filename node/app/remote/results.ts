@@ -23,6 +23,11 @@ type Arrival = Pick<HostLink, 'host' | 'machine'>
 /** Services have their own record, so that a later job on another machine does not hide where they run. */
 type Submitted = 'submission' | 'service'
 
+export interface Detour {
+  problem: string
+  advice: string
+}
+
 export class Results {
   readonly #link: Link
   readonly #stateDir: string
@@ -60,7 +65,7 @@ export class Results {
   }
 
   /** Defined if an ssh name has led to another machine than at the last submission. A cluster's name leads to several. */
-  detour({ host, machine }: Arrival, what: Submitted): { problem: string; advice: string } | undefined {
+  detour({ host, machine }: Arrival, what: Submitted): Detour | undefined {
     const last = this.#load<string>(machineFile(host, what))
     if (last === undefined || machine === undefined || last === machine) return undefined
     const problem = plain(`${host} led to ${machine}, but your last ${what} went to ${last}`)

@@ -232,7 +232,9 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
   if (shouldStopJobs && flags.endJobs !== true)
     await responseJson(client.people.bans.$post({ json: { who, endJobs: true } }))
   await warnOfRunningJobs(client, output.err)
-  if (output.json) return printJson(output, { ...result, ended: shouldStopJobs ? running : [] })
+  const { revokeOnHosts } = await import('../serve/ban.ts')
+  const withdrawn = [...new Set([...result.withdrawn, ...(await revokeOnHosts(invocation, result.ban))])]
+  if (output.json) return printJson(output, { ...result, withdrawn, ended: shouldStopJobs ? running : [] })
   output.err.line(
     `${name} can no longer run jobs here and gets none of your new jobs, even after a restart; to undo: swarm unban ${name}`
   )
@@ -242,7 +244,7 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
         ? `${count(running.length, 'job')} can save a checkpoint and will then stop`
         : `${running.join(', ')} still running`
     )
-  for (const key of result.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
+  for (const key of withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
   const { settings, strangersRefused } = await responseJson(client.provider.$get())
   if (settings.allow.includes('*') && strangersRefused === undefined)
     output.err.line('this machine accepts jobs from everyone, so a banned user can return with a new key; see --allow')

@@ -14,6 +14,11 @@ export function refuseOwnerKey(name: string): void {
     throw new UsageError(`the name ${name} is reserved for your own access`, '`swarm serve key list` lists the keys')
 }
 
+/** Depends on the node, since several machines of one user may share an SSH host. */
+export function ownerKeySuffix(peer: string, on: string, service: string): string {
+  return `.${hash('sha256', `${peer} ${on} ${service}`).slice(0, 16)}`
+}
+
 export interface JoinedPlaces {
   /** In order of preference. */
   order: string[]
@@ -57,15 +62,14 @@ function mayScaleToZero({ range, wanted, overBudget = 0 }: ServiceView): boolean
 
 /** Keeps a valid invitation, because revoking it would cancel the user's requests. */
 async function joinIn(places: ServicePlaces, on: string, service: string, isStandby: boolean): Promise<void> {
-  const { peer } = places
-  // Several machines of one user may share an SSH host. The prefix records how this node has joined.
-  const suffix = hash('sha256', `${peer} ${on} ${service}`).slice(0, 16)
-  const name = `${isStandby ? 'standby' : 'owner'}.${suffix}`
+  const suffix = ownerKeySuffix(places.peer, on, service)
+  // The prefix records how this node has joined.
+  const name = (isStandby ? 'standby' : 'owner') + suffix
   // After a restore from a backup, this node may hold an earlier invitation than the one that the place knows.
   const entry = { param: { name: service }, query: { on } }
   const { isAdmitted } = await responseJson(places.client.sharing.joined[':name'].$get(entry))
   await places.ask(on, async ({ sharing }) => {
-    const keys = (await responseJson(sharing.keys.$get())).keys.filter((key) => key.name.endsWith(`.${suffix}`))
+    const keys = (await responseJson(sharing.keys.$get())).keys.filter((key) => key.name.endsWith(suffix))
     if (isAdmitted && keys.length === 1 && keys[0]?.name === name) return
     for (const key of keys) await responseJson(sharing.keys[':name'].$delete({ param: { name: key.name } }))
     const { invitation } = await responseJson(sharing.invitations.$post({ json: { service, name } }))

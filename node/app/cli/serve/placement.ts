@@ -3,8 +3,11 @@ import { rangeOf, type ServicePlan } from '../../../workloads/serving/setup.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
-import { HERE } from '../../remote/commands.ts'
+import { responseJson } from '../../http/client.ts'
+import { DEPUTY, HERE } from '../../remote/commands.ts'
+import type { Detour } from '../../remote/results.ts'
 import type { ServicePlaces } from '../../remote/services/places.ts'
+import { ownerKeySuffix } from './owner-key.ts'
 
 /**
  * @param on the value of `--on`
@@ -20,12 +23,35 @@ export function checkPlace(
       `this node uses a service ${name} from another node`,
       `choose another name, or leave that one with \`swarm serve leave ${name}\``
     )
-  const [first] = places.meant(name)
+  const [first = HERE] = places.of(name)
   if (on !== undefined || first === HERE || rangeOf({ replicas: replicas ?? 1 }).min === 0) return
   throw new UsageError(
     `${name} runs on ${places.label(first)}, and this command would keep more replicas for this machine`,
     `to update it, repeat the command with --on ${first}; for a standby here, with --replicas 0..1; for a second copy, with --on ${HERE}`
   )
+}
+
+/**
+ * An SSH name must stand for one machine, and a machine must have one name. Otherwise a command would miss a place, or
+ * take the service for its own standby.
+ * @throws UsageError
+ */
+export async function checkHost(places: ServicePlaces, on: string, name: string, detour?: Detour): Promise<void> {
+  if (on === HERE || on === DEPUTY) return
+  if (detour !== undefined && (await places.withAccess()).includes(on))
+    throw new UsageError(
+      detour.problem,
+      `${detour.advice}; if that machine is gone for good, run: swarm serve leave SERVICE --on ${on}`
+    )
+  const { keys } = await places.ask(on, (client) => responseJson(client.sharing.keys.$get()))
+  const isSameMachine = (other: string): boolean =>
+    keys.some((key) => key.name.endsWith(ownerKeySuffix(places.peer, other, name)))
+  const known = places.of(name).find((other) => other !== on && isSameMachine(other))
+  if (known !== undefined)
+    throw new UsageError(
+      `${name} already runs on ${on}, which you call ${known}`,
+      `repeat the command with --on ${known}`
+    )
 }
 
 /** @param order the service's places, in order of preference */

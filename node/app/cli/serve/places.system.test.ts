@@ -88,6 +88,9 @@ test('a service on a host has the local URL and key, and only a standby starts b
   t.regex((await run('serve invite chta carol', 2)).stderr, /the services are chat/)
   t.regex((await serve('--replicas 2', 2)).stderr, /repeat the command with --on gpubox/)
   t.deepEqual((await laptop.list()).services, [])
+  await serve('--name embed')
+  await run('serve stop embed')
+  t.regex((await serve('--on me@gpubox', 2)).stderr, /which you call gpubox/)
   t.regex((await run('cancel chat', 2)).stderr, /swarm serve stop chat/)
   t.regex((await serve('--replicas 0..1')).stderr, /chat on this machine is a standby/)
   t.regex((await run('serve list')).stdout, /chat +gpubox .*\nchat +here /)
@@ -162,7 +165,23 @@ test('a name that leads to another machine confirms nothing, and a host that is 
   setDown(false)
   leadTo(await startNode(t), 'second')
   t.regex((await run('serve stop chat', 120)).stderr, /gpubox led to second, but your last service went to first/)
+  t.regex((await serve('--on gpubox', 2)).stderr, /gone for good, run: swarm serve leave/)
   t.like((await laptop.list()).joined, [{ places: ['gpubox'] }])
+  await run('serve leave chat --on gpubox')
+  await serve('--on gpubox')
+})
+
+test('a ban revokes keys in each place, and fails if one does not confirm', async (t) => {
+  const { host, run, serve, setDown } = await setUp(t)
+  const guests = async () => (await host.keys()).map(({ name }) => name).filter((name) => !name.startsWith('owner.'))
+  await serve('--on gpubox')
+  await run('serve invite chat carol')
+  await run('serve key add dan')
+  setDown(true)
+  t.regex((await run('ban carol', 120)).stderr, /gpubox has not confirmed that carol has no keys/)
+  setDown(false)
+  t.regex((await run('ban carol')).stderr, /carol can no longer use your services/)
+  t.deepEqual(await guests(), ['dan'])
 })
 
 test('a restored machine renews its own access, and revokes keys before the restore is confirmed', async (t) => {
@@ -216,6 +235,12 @@ test('a removed deputy is no place, but its keys count until its host is told or
     (await run('serve key remove carol', 120)).stderr,
     /not deleted your former deputy[^]*leave SERVICE --on @deputy/
   )
+  const successor = await responseJson(
+    host.client.sharing.invitations.$post({ json: { service: 'chat', name: 'next' } })
+  )
+  await responseJson(laptop.client.sharing.joined.$post({ json: { invitation: successor.invitation, on: '@deputy' } }))
+  await run('serve leave chat --on @deputy')
+  t.like((await laptop.list()).joined, [{ name: 'chat' }], "the next deputy's service stays")
   await run('serve leave chat --on @deputy')
   await run('serve close')
   t.deepEqual(JSON.parse((await run('serve key list --json')).stdout), { keys: [] })

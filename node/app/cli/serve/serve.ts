@@ -41,9 +41,10 @@ import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
 import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 import { HERE } from '../../remote/commands.ts'
+import type { Detour } from '../../remote/results.ts'
 import type { ServicePlaces } from '../../remote/services/places.ts'
 import { joinOwnService } from './owner-key.ts'
-import { checkPlace, placeNotes } from './placement.ts'
+import { checkHost, checkPlace, placeNotes } from './placement.ts'
 import { openPlaces } from './places.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -52,11 +53,19 @@ export async function serve(invocation: Invocation<ServeFlags>): Promise<number 
   refuseMistyped(invocation.args, process.argv.includes('--'))
   if (on === HERE) return await submit(invocation, invocation)
   const { runOnHost } = await import('../../remote/on-host.ts')
-  return await runOnHost(on, (proxied) => submit(proxied as Invocation<ServeFlags>, invocation), invocation)
+  return await runOnHost(
+    on,
+    (proxied, detour) => submit(proxied as Invocation<ServeFlags>, invocation, detour),
+    invocation
+  )
 }
 
 /** @param local like `invocation`, but it reaches this machine's node also with `--on` */
-async function submit(invocation: Invocation<ServeFlags>, local: Invocation<ServeFlags>): Promise<number> {
+async function submit(
+  invocation: Invocation<ServeFlags>,
+  local: Invocation<ServeFlags>,
+  detour?: Detour
+): Promise<number> {
   const { flags, args, output, env } = invocation
   const { on = HERE } = flags
   const node = await findNode(flags, env)
@@ -71,6 +80,7 @@ async function submit(invocation: Invocation<ServeFlags>, local: Invocation<Serv
   await using places = await openPlaces(local)
   places.use(on, client)
   checkPlace(places, flags.on, draft.body)
+  await checkHost(places, on, draft.body.name, detour)
   await waitForProviders(client, node, output.err)
   const audience = await chooseAllowedProviders(client, invocation, outgoingOf(draft.body, invocation))
   const { body: describedService, project } = await settle({ client, node, ...audience })

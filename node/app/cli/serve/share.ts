@@ -74,7 +74,7 @@ export async function addKey(invocation: Invocation<LimitFlags & { service?: str
 export async function listKeys(invocation: Invocation<PlaceFlags>): Promise<number> {
   const { flags, output } = invocation
   await using places = await openPlaces(invocation, { isForKeys: true })
-  const asked = flags.on === undefined ? await places.withAccess('keys') : [flags.on]
+  const asked = flags.on === undefined ? await places.withAccess(['keys']) : [flags.on]
   const responses = await places.askEach(asked, (client) => responseJson(client.sharing.keys.$get()))
   assertAnswered(responses)
   const unreachable = reportUnreachable(output.err, places, responses.failed)
@@ -115,7 +115,7 @@ export async function removeKey(invocation: Invocation<PlaceFlags>): Promise<voi
   const name = plain(param.name)
   refuseOwnerKey(param.name)
   await using places = await openPlaces(invocation, { isForKeys: true })
-  const asked = new Set([...(await places.withAccess('keys')), flags.on ?? HERE])
+  const asked = new Set([...(await places.withAccess(['keys'])), flags.on ?? HERE])
   const responses = await places.askEach([...asked], async (client, on) => {
     try {
       await responseJson(client.sharing.keys[':name'].$delete({ param }))
@@ -195,10 +195,12 @@ async function leavePlace(invocation: Invocation<PlaceFlags>, on: string): Promi
   await using places = await openPlaces(invocation)
   const hadAccess = await places.giveUp(on)
   const isJoined = places.list.joined.some((view) => view.name === param.name && view.places?.includes(on))
-  if (isJoined || !hadAccess)
+  // The keys were those of a former deputy, so the current one stays.
+  const isFormerDeputy = on === DEPUTY && hadAccess
+  if (!isFormerDeputy && (isJoined || !hadAccess))
     await responseJson(places.client.sharing.joined[':name'].$delete({ param, query: { on } }))
   if (output.json) return printJson(output, { left: true })
-  output.err.line(`${plain(param.name)} on ${on} is no longer used`)
+  output.err.line(`${plain(param.name)} on ${isFormerDeputy ? 'your former deputy' : on} is no longer used`)
   if (hadAccess) output.err.line('its keys and its port are forgotten, not revoked')
 }
 
@@ -221,7 +223,7 @@ export async function openToNetwork(invocation: Invocation<PlaceFlags>): Promise
 export async function closeToNetwork(invocation: Invocation<PlaceFlags>): Promise<void> {
   const { flags, output } = invocation
   await using places = await openPlaces(invocation)
-  const closing = flags.on === undefined ? await places.withAccess('port') : [flags.on]
+  const closing = flags.on === undefined ? await places.withAccess(['port']) : [flags.on]
   const { failed } = await places.askEach(closing, async (client, on) => {
     await responseJson(client.sharing.network.$delete())
     await places.noteAccess(on, 'port', false)

@@ -2,9 +2,9 @@
 import { Hono } from 'hono'
 import { configFileOf, loadConfig, patchConfigFile } from '../../../core/config/index.ts'
 import { shownValue } from '../../../core/config/options.ts'
+import { isBannedKey } from '../../../jobs/people/banned-key.ts'
 import { resolveName } from '../../../jobs/people/names.ts'
 import { isSameName } from '../../../jobs/people/people.ts'
-import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { ApiContext } from '../context.ts'
 import {
   BanSchema,
@@ -45,9 +45,7 @@ export function peopleRoutes(context: ApiContext) {
       const request = c.req.valid('json')
       const ban = request.wholePerson === true ? node.people.banUserOf(request.who) : node.people.ban(request.who)
       const isOfMember = (name: string): boolean => resolveName(name, node.people.known)?.member === ban.name
-      const isBannedKey = ({ name, node: peer = '' }: KeyView): boolean =>
-        isSameName(name, ban.name) || isOfMember(name) || ban.peers.includes(peer)
-      const keys = (await services.sharing.keys()).filter(isBannedKey)
+      const keys = (await services.sharing.keys()).filter((key) => isBannedKey(ban, key) || isOfMember(key.name))
       for (const { name } of keys) await services.sharing.removeKey(name)
       const isBannedLease = ({ requester }: { requester: string }): boolean => ban.peers.includes(requester)
       const running = node.provider.view().leases.filter(isBannedLease)

@@ -120,9 +120,10 @@ export class ServicePlaces implements AsyncDisposable {
   }
 
   /** Every place where guests may have keys, or a port. A removed deputy counts until its host has deleted it. */
-  async withAccess(kind: AccessKind): Promise<string[]> {
+  async withAccess(kinds: readonly AccessKind[] = ACCESS_KINDS): Promise<string[]> {
     const exists = (on: string): boolean => !on.startsWith(DEPUTY) || this.#untoldHost(on) !== undefined
-    const remembered = (await new AccessRecord(this.peer, kind).places()).filter(exists)
+    const records = await Promise.all(kinds.map(async (kind) => await new AccessRecord(this.peer, kind).places()))
+    const remembered = records.flat().filter(exists)
     return [...new Set([...this.all, HERE, ...(this.deputy?.report === undefined ? [] : [DEPUTY]), ...remembered])]
   }
 
