@@ -77,7 +77,7 @@ export async function runDaemon(
   const stopController = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
   let isRestarting = false
-  let closeServices: ApiServer['closeServices'] | undefined
+  let closeServices: ApiServer['closeServices'] = async () => {}
   const hooks: LifecycleHooks = {
     async detachFromTerminal() {
       err.moveToFile()
@@ -85,7 +85,7 @@ export async function runDaemon(
       log.write('info', 'the terminal was closed; the node keeps running in the background until `swarm stop`')
     },
     // A restart keeps the replicas, which saves a cold start. Only its host knows whether a deputy will be back soon.
-    closeServices: async () => await closeServices?.(!isRestarting && deputyHost === undefined)
+    closeServices: async () => await closeServices(!isRestarting && deputyHost === undefined)
   }
   const nodeLifecycle = lifecycle(node, err, hooks, config)
   startupSignalHandlers[Symbol.dispose]()
