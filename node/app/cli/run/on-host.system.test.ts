@@ -121,7 +121,7 @@ withSshd(
     await run(0, 'job', 'wait', 'long')
     await run(0, 'job', 'result', 'long', '-o', '../copy')
     t.deepEqual([...read('swarm-results/long-*/lab/file'), ...read('../copy/lab/file')], ['late\n', 'late\n'])
-    t.is(globSync(`${dir}/host-remote/*snapshots/*`).length, 1, 'only that of the last job stays, for a re-run')
+    t.is(globSync(`${dir}/host-remote/*snapshots/*`).length, 3, 'two projects and a dataset stay, for a re-run')
     rmSync(`${dir}/copy/lab`, { recursive: true })
     write(dir, { 'copy/lab': 'in the way' })
     await run(125, 'job', 'result', 'long', '-o', '../copy')
