@@ -13,6 +13,7 @@ const UNCOMPARED_ROUTES: Readonly<Record<string, string>> = {
   '/v1/metrics': 'it counts requests',
   '/v1/machines': 'it has the time of each contact',
   '/v1/queue': 'it has the current time',
+  '/v1/providers/quote': 'it waits for providers, which are down here',
   '/v1/provider/usage': 'it measures the machine',
   '/openapi.json': 'it is constant'
 }
