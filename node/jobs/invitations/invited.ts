@@ -18,8 +18,8 @@ export type AuthorizeConnection = (key: string, from: PeerId) => Promise<((conne
 export interface DeputyGuest {
   /** Whose deputy it is. */
   user: PeerId
-  /** The deputy that has invited the guest. */
-  deputy: PeerId
+  /** The end of the inviting deputy's peer ID. */
+  deputy: string
   key: string
   from: PeerId
 }
@@ -29,6 +29,8 @@ export type ForwardGuest = (guest: DeputyGuest) => Promise<Duplex>
 
 /** A guest presents `via/USER/DEPUTY/KEY` to a deputy's host. */
 const VIA_KEY = /^via\/(?<user>\w+)\/(?<deputy>\w+)\/(?<key>[\w-]+)$/
+/** Enough to tell one user's deputies apart. A whole peer ID does not fit into a request's key. */
+const DEPUTY_ID_CHARS = 16
 /** The maximum number of addresses in an invitation. More would make it longer for little benefit. */
 const MAX_ADDRS = 6
 const CONNECT_TIMEOUT_MS = 20_000
@@ -81,11 +83,12 @@ export class ServiceInvitations {
     const { p2p, client } = this.#options
     const { via, service } = invitation
     const { peer, addrs } = via ?? invitation
-    const key = via === undefined ? invitation.key : `via/${via.user}/${invitation.peer}/${invitation.key}`
+    const deputy = invitation.peer.slice(-DEPUTY_ID_CHARS)
+    const key = via === undefined ? invitation.key : `via/${via.user}/${deputy}/${invitation.key}`
     try {
       // The host's owner can be a guest too.
       if (via?.peer === p2p.self)
-        return await this.#openDeputy({ user: via.user, deputy: invitation.peer, key: invitation.key, from: peer })
+        return await this.#openDeputy({ user: via.user, deputy, key: invitation.key, from: peer })
       p2p.learn(peer, addrs)
       return await client.service(peer, key, AbortSignal.any([signal, AbortSignal.timeout(CONNECT_TIMEOUT_MS)]))
     } catch (cause) {
@@ -106,11 +109,12 @@ export class ServiceInvitations {
 
   /**
    * Authorizes an incoming connection, and returns its handler.
-   * @param inviter whom the guest expects. A later deputy of the same user cannot tell whether her key is valid
+   * @param deputy as in `DeputyGuest`. A later deputy of the same user cannot tell whether a key is valid
    * @throws TransferError. A guest takes `refused` as final, and turns to a standby after any other code.
    */
-  async admit(key: string, from: PeerId, inviter = this.#options.p2p.self): Promise<(connection: Duplex) => void> {
-    if (inviter !== this.#options.p2p.self) throw new TransferError(TransferErrorCode.gone, 'that deputy was removed')
+  async admit(key: string, from: PeerId, deputy = ''): Promise<(connection: Duplex) => void> {
+    if (!this.#options.p2p.self.endsWith(deputy))
+      throw new TransferError(TransferErrorCode.gone, 'that deputy was removed')
     const handler = await this.#handlerFor(key, from)
     if (handler === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
     return (connection) => {
