@@ -119,12 +119,15 @@ test(`${NEEDS} both ways are back after the host's restart, and bans and removal
   await lab.start(lab.host)
   for (const [name, entry] of Object.entries(entries)) await lab.until(name, async () => await isServed(entry))
   const { peer } = await guest.json<{ peer: string }>('status')
-  for (const owner of [lab.host, lab.laptop]) {
-    await owner.ok('ban', peer)
-    await lab.until(`the ban on ${owner.place.name}`, async () => !(await isServed(entries.invitation)), 60_000)
-    await owner.ok('unban', peer)
-    await lab.until(`its end on ${owner.place.name}`, async () => await isServed(entries.invitation), 60_000)
-  }
+  await lab.host.ok('ban', peer)
+  await lab.until("the host's ban", async () => !(await isServed(entries.invitation)), 60_000)
+  await lab.host.ok('unban', peer)
+  await lab.until('its end', async () => await isServed(entries.invitation), 60_000)
+  // The ban of the service's owner also revokes the invitation.
+  const { withdrawn } = await lab.laptop.json<{ withdrawn: string[] }>('ban', peer)
+  t.is(withdrawn.length, 1)
+  await lab.laptop.ok('unban', peer)
+  t.false(await isServed(entries.invitation))
   await lab.laptop.ok('deputy', 'remove', '--yes')
   await t.throwsAsync(once(connect(entries.port.port, '127.0.0.1'), 'connect'), { code: 'ECONNREFUSED' })
 })
