@@ -126,12 +126,17 @@ export class People {
 
   /** Binds each `member:NAME` among these entries to this network, unless it is bound. @throws PeopleError unsaved */
   bindNames(entries: readonly string[]): void {
+    const stored = this.#withBoundNames(entries)
+    if (stored !== this.#stored) this.#save(stored)
+  }
+
+  #withBoundNames(entries: readonly string[]): PeopleFile {
     const { id } = this.#options.managed ?? {}
     const { memberNetworks = {} } = this.#stored
     const unbound = entries.filter((entry) => isMemberEntry(entry) && !Object.hasOwn(memberNetworks, entry))
-    if (id === undefined || unbound.length === 0) return
+    if (id === undefined || unbound.length === 0) return this.#stored
     const added = Object.fromEntries(unbound.map((entry) => [entry, id]))
-    this.#save({ ...this.#stored, memberNetworks: { ...memberNetworks, ...added } })
+    return { ...this.#stored, memberNetworks: { ...memberNetworks, ...added } }
   }
 
   /** Accepts a `member:NAME` from a command, and returns that person's machines. @throws PeopleError unknown */
@@ -368,10 +373,10 @@ export class People {
     const existing = this.#stored.bans.find((each) => each.name === name)
     const ban: StoredBan = { ...(existing ?? { name, peers, sinceAt: this.#options.now() }) }
     // The owner's other machine may be her friend, under her own name.
-    if (member !== undefined && !this.acceptMember(member).includes(self)) ban.member = member
+    if (member !== undefined && !machinesOfMember(this.signedNames?.current, member).includes(self)) ban.member = member
     const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
     const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, name))
-    this.#save({ ...this.#stored, bans, invitations })
+    this.#save({ ...this.#withBoundNames(member === undefined ? [] : [member]), bans, invitations })
     return this.#bans().find((each) => each.name === name) ?? ban
   }
 
