@@ -51,7 +51,7 @@ function withoutBytes(value: unknown): unknown {
 const types = Object.keys(samples) as MessageType[]
 const GOLDEN_DIR = new URL('../../proto/golden/', import.meta.url)
 /** `WRITE_MESSAGES=1` writes today's messages to this file. The files of releases never change. */
-const TODAY = '0.9.0.json'
+const TODAY = '0.10.0.json'
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {
