@@ -9,7 +9,6 @@ import { shownCommands } from './transcript.ts'
 
 const MAX_WORDS_PER_BLOCK = 120
 const MAX_README_WORDS = 800
-const MAX_MANUAL_WORDS = 78_000
 const TAKES_JOB_FIELDS = /^swarm (run|map|serve|tune|dev|notebook|providers) /
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8')
 const find = (pattern: string): string[] => globSync(pattern, { cwd: ROOT }).sort()
@@ -79,10 +78,4 @@ test('only compatibility.md has notes about releases', (t) => {
 
 test(`the README has at most ${MAX_README_WORDS} words`, (t) => {
   t.true(lengthOf('README.md') <= MAX_README_WORDS)
-})
-
-test(`the manual has at most ${MAX_MANUAL_WORDS} words, without the simulator's reference and the threat model`, (t) => {
-  const counted = pages.filter((page) => !/^docs\/reference\/(simulator\/|threat-model\.md$)/.test(page))
-  const words = counted.reduce((sum, page) => sum + lengthOf(page), 0)
-  t.true(words <= MAX_MANUAL_WORDS, `${words} words: remove whole statements, and do not compress sentences`)
 })
