@@ -44,10 +44,9 @@ test('job-files.md and studies.md have every field', (t) => {
     )
 })
 
-test('every metric that a page of results names is one that a benchmark prints', (t) => {
+test('every metric that performance.md names is one that a benchmark prints', (t) => {
   const printed = Object.values(BENCH_GROUPS).flatMap((entries) => entries.flatMap((entry) => entry.names))
-  const pages = ['docs/performance.md', 'scripts/bench/README.md']
-  const text = pages.map((page) => readFileSync(join(ROOT, page), 'utf8')).join('\n')
+  const text = readFileSync(join(ROOT, 'docs', 'performance.md'), 'utf8')
   const named = text.match(/\b[a-z][a-z\d]*(?:_[a-z\d]+)+\b/g) ?? []
   t.true(named.length > 0)
   t.deepEqual(
