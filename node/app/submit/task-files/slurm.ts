@@ -70,10 +70,6 @@ export function convertSlurm(task: Conversion): void {
     task.notes.push(
       "module and conda activate load nothing; packages come from the project's files, --requirements, --with and --apt"
     )
-  if (task.nodes > 1)
-    task.notes.push(
-      'nodes share no file system; the working directory is synchronized when srun starts and when it ends'
-    )
 }
 
 function convertExport(task: Conversion, { options, at }: BatchScript): void {
