@@ -23,7 +23,7 @@ export const listSteps = workloadListCommand('steps', fetchList, (list, output, 
   if (steps.length + damaged.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
   if (steps.length === 0) return
   printTable(output.out, steps, [
-    { head: 'STEPS', least: 8, cell: ({ name }) => plain(name) },
+    { head: 'PIPELINE', least: 8, cell: ({ name }) => plain(name) },
     ...placeColumn(hasDeputy),
     { head: 'STATE', cell: ({ state }) => state },
     {
