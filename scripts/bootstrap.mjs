@@ -40,8 +40,8 @@ const COMMANDS = {
   test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'], anySandbox: true },
   'test:all': { needs: 'what there is', run: ['scripts/test.ts', 'all'], testPrograms: true },
   'test:ci': { needs: 'what there is', run: ['scripts/ci/main.ts'] },
-  'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
-  'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
+  'test:tier1': { needs: 'what there is', run: ['scripts/test.ts', 'tier1'], testPrograms: true },
+  'test:tier2': { needs: 'what there is', run: ['scripts/test.ts', 'tier2'], testPrograms: true },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },
   // One lane, because vLLM takes a whole GPU.
   'test:gpu': {

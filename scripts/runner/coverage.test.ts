@@ -1,33 +1,31 @@
-import { existsSync, globSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
+import { coveringTests, SUBJECTS } from './coverage.ts'
+import { tierOf } from './parts.ts'
 import { findTests, suiteOf } from './suite.ts'
-import { COVERAGE, coveringTests } from './coverage.ts'
 
 const files = findTests()
 const system = files.filter((file) => suiteOf(file) === 'system')
+const subjects = Object.values(SUBJECTS)
 
-test('the table names only code and tests that exist', (t) => {
+test('the subjects name only code and tests that exist', (t) => {
   t.deepEqual(
-    Object.keys(COVERAGE).filter((path) => !existsSync(join(ROOT, path))),
+    subjects.flatMap(({ code }) => code).filter((path) => !existsSync(join(ROOT, path))),
     []
   )
   t.deepEqual(
-    Object.values(COVERAGE)
-      .flat()
-      .filter((path) => !system.some((file) => isWithin(file, path))),
+    subjects.flatMap(({ tests }) => tests).filter((path) => !system.some((file) => isWithin(file, path))),
     []
   )
 })
 
-test('every directory of the product has a row in the table, or lies in one that has', (t) => {
-  const directories = globSync('{node/*,protocol}/*/', { cwd: ROOT }).filter((path) => !path.endsWith('__pycache__'))
-  t.true(directories.includes('node/files/blob'))
+test('the tests that have a subject are those of the second tier', (t) => {
   t.deepEqual(
-    directories.filter((path) => !Object.keys(COVERAGE).some((covered) => isWithin(path, covered))),
-    []
+    system.filter((file) => subjects.some(({ tests }) => tests.some((path) => isWithin(file, path)))),
+    system.filter((file) => tierOf(file) === 2)
   )
 })
 
@@ -38,15 +36,11 @@ const SOURCES = new Map([
   [local('weather'), "import '../../node/a.ts'"]
 ])
 
-test('a change names the tests of its feature and of its layer, and a changed test names itself', (t) => {
-  const tests = coveringTests(['node/lease/volumes/gone.ts', local('mdns')], files, SOURCES)
-  t.deepEqual(
-    tests.filter((file) => file.startsWith('testnet/local/')),
-    ['job', 'mdns', 'volumes'].map(local)
-  )
-})
-
 for (const [change, path, tests] of [
+  ['a test names itself', local('mdns'), [local('mdns')]],
+  ['a directory names the test that has its name', 'node/lease/volumes/cache/gone.ts', [local('volumes')]],
+  ['a directory names no test of the second tier by its name', 'node/files/python/gone.ts', []],
+  ['a pin names the tests of its subject', 'Dockerfile', ['testnet/rootless/image.system.test.ts']],
   ['a helper names the tests beside it', 'testnet/soak/_helper.ts', ['testnet/soak/soak.system.test.ts']],
   ['a module of the product names the tests that import it themselves', 'node/a.ts', [local('weather')]],
   ['a page names the test that runs it', 'docs/guides/nat.md', [local('mdns')]],

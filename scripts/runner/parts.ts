@@ -1,16 +1,19 @@
-/** Divides the tests into the gate, which CI runs for every change, and named parts. */
+/**
+ * Divides the tests into the gate, which CI runs for every change, and named parts. These form two tiers: the first
+ * tests Swarm's own code, and the second mainly runs other people's programs.
+ */
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
-import { suiteOf, systemFiles } from './suite.ts'
+import { local, pages, suiteOf, systemFiles } from './suite.ts'
 
 /** What `npm test` runs besides the unit tests: each capability end to end once. */
 const QUICK: readonly string[] = [
   // Jobs and maps with WireGuard and Ray, behind NAT, with one process per node, and with checkpoints.
   ...systemFiles('scripts/docs', 'tutorial', 'readme'),
-  ...systemFiles('testnet/local', 'ranks', 'saving'),
+  ...local('ranks', 'saving'),
   // Datasets, models and pipelines; packages; images; nodes that have dropped root privileges.
-  ...systemFiles('testnet/local', 'data', 'indexes', 'images-ray', 'confined'),
+  ...local('data', 'indexes', 'images-ray', 'confined'),
   // Services, the OpenAI API and studies.
-  ...systemFiles('testnet/local', 'serve', 'tune'),
+  ...local('serve', 'tune'),
   ...systemFiles('node/workloads/openai', 'python-client'),
   // The Python client, shells, the dashboard, the sandbox and the simulator.
   ...systemFiles('testnet/differential', 'call'),
@@ -26,7 +29,7 @@ const GATE: readonly string[] = [
   ...systemFiles('testnet/differential', 'run', 'map'),
   ...systemFiles('testnet/guarantees', 'snapshot', 'transfers'),
   ...systemFiles('testnet/nemesis', 'restarts'),
-  ...systemFiles('testnet/local', 'churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
+  ...local('churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
   ...systemFiles('node/python/_swarm_shared', 'shared'),
   ...systemFiles('node/app/cli', 'apply/in-place', 'backup/backup', 'job/again', 'job/apply', 'job/copy', 'run'),
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
@@ -35,7 +38,7 @@ const GATE: readonly string[] = [
   ...systemFiles('node/app/cli', 'background', 'receipts', 'strangers'),
   // Privacy, and the provider's machine.
   ...systemFiles('testnet/guarantees', 'consent'),
-  ...systemFiles('testnet/local', 'forget'),
+  ...local('forget'),
   ...systemFiles('node/app', 'cli/own-node/distrust', 'client/privacy'),
   ...systemFiles('node/app/connection', 'roots-node', 'shell/offer'),
   ...systemFiles('node/machine/privileged', 'arguments/host-paths', 'cgroup', 'levels/escapes'),
@@ -53,16 +56,14 @@ const GATE: readonly string[] = [
 ]
 
 /** Files and directories of system tests. If several name a file, the longest path decides. */
-export const PARTS = {
+const FIRST_TIER = {
   gate: GATE,
   /** The command line, the dashboard, the manual and the simulator. */
   interfaces: [
     'node/app',
     'node/core',
-    'node/files',
     'node/jobs',
     'node/python',
-    'node/workloads',
     'node/deputies',
     'scripts/docs',
     'testnet/cli',
@@ -70,8 +71,8 @@ export const PARTS = {
     'testnet/replay',
     'testnet/sim',
     'testnet/virtual',
-    ...systemFiles('testnet/local', 'attach', 'dashboard', 'debug', 'dev', 'hold', 'jupyterlab', 'machines', 'map'),
-    ...systemFiles('testnet/local', 'notebook', 'ports', 'uploads', 'users', 'volumes')
+    ...local('attach', 'dashboard', 'debug', 'dev', 'hold', 'machines', 'map', 'notebook', 'ports', 'uploads'),
+    ...local('users', 'volumes')
   ],
   /** Promises for every workload, lost providers, payment and NAT. */
   guarantees: [
@@ -79,59 +80,55 @@ export const PARTS = {
     'testnet/guarantees',
     'testnet/nemesis',
     'testnet/soak',
-    ...systemFiles('testnet/local', 'closed-network', 'direct', 'down', 'elastic', 'faults', 'homes', 'homes-jobs'),
-    ...systemFiles(
-      'testnet/local',
-      'homes-lab',
-      'mdns',
-      'payment',
-      'phone-call',
-      'proxy',
-      'removal',
-      'shared',
-      'streams'
-    ),
-    ...systemFiles('testnet/local', 'released', 'testnet', 'watchdog', 'weather')
+    ...local('closed-network', 'direct', 'down', 'elastic', 'faults', 'homes', 'homes-jobs', 'homes-lab', 'mdns'),
+    ...local('payment', 'phone-call', 'proxy', 'removal', 'shared', 'streams', 'testnet', 'watchdog', 'weather')
   ],
   /** Sandboxes with and without root, images and leases. */
   sandboxes: [
     'node/lease',
     'node/machine',
     'testnet/rootless',
-    ...systemFiles('testnet', 'demo', 'local/confined-offer', 'local/images')
+    ...systemFiles('testnet', 'demo'),
+    ...local('confined-offer', 'gpu', 'gpu-together', 'idle-gpus', 'images')
+  ]
+} satisfies Record<string, readonly string[]>
+
+/** Each of these files has a row in `SUBJECTS` of coverage.ts, which says when it runs. */
+const SECOND_TIER = {
+  /** Slurm, Kubernetes and the container image. */
+  clusters: ['testnet/clusters', ...pages('clusters'), ...systemFiles('testnet/rootless', 'image')],
+  /** Installations from a clone and from the npm package, and updates from the last release. */
+  installs: [
+    ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
+    ...systemFiles('testnet/rootless', 'demo'),
+    ...local('released')
   ],
-  /** Slurm, Kubernetes and the npm package. */
-  clusters: [
-    'testnet/clusters',
-    ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo')
-  ],
-  /** Fine-tuning, serving, `--sync` and GPUs. */
+  /** torch and the inference engines: fine-tuning, serving, `--sync` and GPUs. */
   models: [
+    'node/app/engines',
     'testnet/gpu',
     'testnet/scalars',
     'testnet/sync',
     'testnet/tuning',
-    ...systemFiles('testnet/local', 'finetune', 'gpu', 'gpu-together', 'model-kinds', 'split-placement'),
-    ...systemFiles('testnet/local', 'idle-gpus'),
-    ...systemFiles(
-      'testnet/local',
-      'split-weights',
-      'spread-model',
-      'spread-model-split',
-      'sync',
-      'vllm',
-      'vllm-driver'
-    )
+    ...systemFiles('testnet', 'nemesis/heavy', 'rootless/training'),
+    ...pages('embed', 'fine-tune', 'serving', 'training'),
+    ...local('finetune', 'model-kinds', 'split-placement', 'split-weights', 'spread-model', 'spread-model-split'),
+    ...local('sync', 'vllm', 'vllm-driver')
   ],
-  /** Users' programs: the examples, comparisons with local runs, Ray and Python environments. */
+  /** Users' programs and tools: the examples, Ray, installers of Python packages, Jupyter and S3. */
   programs: [
+    'node/files/buckets',
+    'node/workloads/studies',
     'testnet/differential',
     'testnet/examples',
-    ...systemFiles('testnet/local', 'autoscaling', 'launchers', 'ray-libraries', 'ray-on-demand', 'ray-versions'),
-    ...systemFiles('testnet/local', 'conda', 'environment', 'packages', 'project', 'python', 'setup', 'source-builds'),
-    ...systemFiles('testnet/local', 'world')
+    ...systemFiles('node/app/cli/run', 'bucket-output', 'buckets'),
+    ...pages('dependencies'),
+    ...local('autoscaling', 'jupyterlab', 'launchers', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'world'),
+    ...local('conda', 'environment', 'packages', 'project', 'python', 'setup', 'source-builds')
   ]
 } satisfies Record<string, readonly string[]>
+
+export const PARTS = { ...FIRST_TIER, ...SECOND_TIER }
 
 export type PartName = keyof typeof PARTS
 export const PART_NAMES = Object.keys(PARTS) as PartName[]
@@ -143,6 +140,11 @@ export function partOf(file: string): PartName | undefined {
     PARTS[part].filter((path) => isWithin(file, path)).map(({ length }) => ({ part, length }))
   )
   return matches.toSorted((a, b) => b.length - a.length)[0]?.part
+}
+
+export function tierOf(file: string): 1 | 2 {
+  const part = partOf(file)
+  return part !== undefined && part in SECOND_TIER ? 2 : 1
 }
 
 /** Whether `npm test` runs the file. */

@@ -17,9 +17,9 @@ test('a group selects the files of a script or a suite, and a script runs any pa
   t.deepEqual(select(['all', '--shard', '2/2', '--continue'], ALL), { files: ['ab/z.network.test.ts'], continue: true })
 })
 
-test('both the npm scripts and the parts run every file exactly once', (t) => {
+test('both the tiers and the parts run every file exactly once', (t) => {
   const files = findTests()
-  for (const groups of [['quick', 'slow', 'release'], PART_NAMES])
+  for (const groups of [['tier1', 'tier2'], PART_NAMES])
     t.deepEqual(groups.flatMap((group) => select([group], files).files).sort(), files)
 })
 

@@ -4,7 +4,7 @@ import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
 import { coveringTests } from './coverage.ts'
 import { changedSince } from './git.ts'
-import { isQuick, PART_NAMES, partOf } from './parts.ts'
+import { isQuick, PART_NAMES, partOf, tierOf } from './parts.ts'
 import { shardOf } from './shards.ts'
 import { suiteOf, SUITES } from './suite.ts'
 
@@ -25,12 +25,12 @@ export interface Selection {
 
 type Flags = Omit<Selection, 'files'> & { shard?: [index: number, count: number]; since?: string }
 
-/** The files of each npm script. Those of `quick`, `slow` and `release` together are all. */
+/** The files of each npm script. */
 const SCRIPTS: Record<string, (file: string) => boolean> = {
   all: () => true,
   quick: isQuick,
-  slow: (file) => partOf(file) === 'gate' && !isQuick(file),
-  release: (file) => partOf(file) !== 'gate'
+  tier1: (file) => tierOf(file) === 1,
+  tier2: (file) => tierOf(file) === 2
 }
 
 const GROUPS = [...Object.keys(SCRIPTS), ...SUITES, ...PART_NAMES]

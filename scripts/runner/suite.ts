@@ -28,3 +28,13 @@ export function findTests(): string[] {
 export function systemFiles(dir: string, ...names: string[]): string[] {
   return names.map((name) => `${dir}/${name}.system.test.ts`)
 }
+
+/** Tests on a local testnet. */
+export function local(...names: string[]): string[] {
+  return systemFiles('testnet/local', ...names)
+}
+
+/** Tests that run pages of the manual. */
+export function pages(...names: string[]): string[] {
+  return systemFiles('scripts/docs/pages', ...names)
+}
