@@ -56,8 +56,13 @@ export function createSettledCheck(nowAt: number): (file: string | Buffer, info:
     const { dev, ctimeMs } = info
     // `statfs` follows links, and a dangling one says nothing about the disk.
     if (!isReliableByDevice.has(dev) && !info.isSymbolicLink()) isReliableByDevice.set(dev, hasReliableStamps(file))
-    return isReliableByDevice.get(dev) === true && ctimeMs < nowAt - SETTLE_MS
+    return isReliableByDevice.get(dev) === true && hasSettled(ctimeMs, nowAt)
   }
+}
+
+/** Whether a file is so old at `nowAt` that a later change gives it a new timestamp. */
+export function hasSettled(ctimeMs: number, nowAt: number): boolean {
+  return ctimeMs < nowAt - SETTLE_MS
 }
 
 function hasReliableStamps(file: string | Buffer): boolean {

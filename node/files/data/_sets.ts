@@ -31,10 +31,10 @@ export async function writeSet(root: string, files: Record<string, Uint8Array | 
 }
 
 /** A library with a store of its own. */
-export async function library(t: ExecutionContext): Promise<DataLibrary> {
+export async function library(t: ExecutionContext, now?: () => number): Promise<DataLibrary> {
   const store = await openStore({ dir: await scratch(t) })
   t.teardown(async () => await store.close())
-  const made = new DataLibrary(store.data)
+  const made = new DataLibrary(store.data, now)
   await made.open()
   return made
 }

@@ -1,9 +1,9 @@
-/** What is known about the content of local files, so that each is read only once. Its keys in the store are `file PATH`. */
+/** What is known about the content of local files, so that they are not read again. Its keys in the store are `file PATH`. */
 import { type Section, storedJson } from '../../core/store/database.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { SEARCH_VERSION, SecretSearch, type Secrets } from '../archive/secret-search.ts'
 import { hashFile } from './in-place.ts'
-import { type FileStamp, type FoundFile, sameStamp } from './scan.ts'
+import { type FileStamp, type FoundFile, isSettledStamp, sameStamp } from './scan.ts'
 
 /** The store is read and written for this many files at a time. */
 const BATCH_FILES = 1000
@@ -14,6 +14,8 @@ const MAX_UNSAVED_BYTES = 64 * 2 ** 20
 interface HashedFile extends FileStamp {
   chunkBytes: number
   digests: string
+  /** Whether the file had settled when it was read. If not, it may have changed without getting a new stamp. */
+  isSettled?: boolean
   /** The `SEARCH_VERSION` of `secrets`. A file with another one is read again. */
   searchedWith?: string
   secrets?: Secrets | undefined
@@ -23,12 +25,14 @@ export type StampedFile = Pick<FoundFile, 'file' | 'stamp' | 'isLocal'>
 
 export class FileRecords {
   readonly #section: Section
+  readonly #now: () => number
 
-  constructor(section: Section) {
+  constructor(section: Section, now: () => number) {
     this.#section = section
+    this.#now = now
   }
 
-  /** The record of each file. Reads only those that are new or have changed. */
+  /** The record of each file. Reads only those that are new, have changed, or had not settled. */
   async *hashed<File extends StampedFile>(
     files: readonly File[],
     chunkBytes: number
@@ -37,11 +41,11 @@ export class FileRecords {
     let unsavedBytes = 0
     try {
       for await (const { found, record: known } of this.stored(files, chunkBytes)) {
-        if (known?.searchedWith === SEARCH_VERSION) {
+        if (known?.isSettled === true && known.searchedWith === SEARCH_VERSION) {
           yield { found, record: known, wasRead: false }
           continue
         }
-        const record = await readRecord(found, chunkBytes)
+        const record = await readRecord(found, chunkBytes, this.#now())
         unsaved.push({ type: 'put', key: `file ${found.file}`, value: Buffer.from(JSON.stringify(record)) })
         unsavedBytes += record.sizeBytes
         if (unsaved.length === BATCH_FILES || unsavedBytes >= MAX_UNSAVED_BYTES) {
@@ -55,7 +59,7 @@ export class FileRecords {
     }
   }
 
-  /** The stored record of each file, unless the file has changed. */
+  /** The stored record of each file, unless its stamp has changed. */
   async *stored<File extends StampedFile>(
     files: readonly File[],
     chunkBytes: number
@@ -93,9 +97,13 @@ function currentRecord(
   return record && sameStamp(record, stamp) && record.chunkBytes === chunkBytes ? record : undefined
 }
 
-/** Hashes a file, and searches it for secrets. */
-async function readRecord(found: StampedFile, chunkBytes: number): Promise<HashedFile> {
+/**
+ * Hashes a file, and searches it for secrets.
+ * @param nowAt a time before the file is read
+ */
+async function readRecord(found: StampedFile, chunkBytes: number, nowAt: number): Promise<HashedFile> {
   const search = new SecretSearch()
   const digests = Buffer.from(await hashFile(found, chunkBytes, (chunk) => search.add(chunk))).toString('base64')
-  return { ...found.stamp, chunkBytes, digests, searchedWith: SEARCH_VERSION, secrets: search.secrets }
+  const isSettled = isSettledStamp(found.stamp, nowAt)
+  return { ...found.stamp, chunkBytes, digests, isSettled, searchedWith: SEARCH_VERSION, secrets: search.secrets }
 }

@@ -9,6 +9,8 @@ import { library, noise, scratch, writeSet } from './_sets.ts'
 import { DataLibrary } from './library.ts'
 
 const MIB = 2 ** 20
+/** A clock by which all files have settled. */
+const inAnHour = (): number => Date.now() + 3_600_000
 
 test('a set lists its files in order, no chunk spans two files, and equal content gives equal digests', async (t) => {
   const made = await library(t)
@@ -45,7 +47,7 @@ test('files are hashed once, also across restarts of the node, until they change
     store.data.on('write', (changes: Array<{ type: string }>) => {
       read += changes.filter(({ type }) => type === 'put').length
     })
-    return new DataLibrary(store.data)
+    return new DataLibrary(store.data, inAnHour)
   }
   const hashed = async (data: DataLibrary): Promise<number> => {
     const { unread } = await data.inspect(root)
@@ -68,6 +70,20 @@ test('files are hashed once, also across restarts of the node, until they change
   t.is(await hashed(later), 1)
   await writeFile(join(root, 'a.bin'), noise(MIB, 1))
   t.is(await hashed(later), 1, 'the digests of a deleted file are forgotten')
+})
+
+test('a file that had just been written is read again, until it was read after it has settled', async (t) => {
+  const store = await openStore({ dir: await scratch(t) })
+  t.teardown(async () => await store.close())
+  const root = await writeSet(await scratch(t), { 'a.bin': noise(100, 1) })
+  let reads = 0
+  store.data.on('write', () => (reads += 1))
+  const counts: number[] = []
+  for (const now of [Date.now, Date.now, inAnHour, inAnHour]) {
+    await new DataLibrary(store.data, now).hash(root)
+    counts.push(reads)
+  }
+  t.deepEqual(counts, [1, 2, 3, 3])
 })
 
 test('a single file can be a set, and links are followed', async (t) => {
@@ -158,7 +174,7 @@ test('an edit is noticed even if the modification time was put back or no change
 test('stored digests that turn out to be wrong are dropped, and the next run reads the file', async (t) => {
   const store = await openStore({ dir: await scratch(t) })
   t.teardown(async () => await store.close())
-  const made = new DataLibrary(store.data)
+  const made = new DataLibrary(store.data, inAnHour)
   const root = await writeSet(join(await scratch(t), 'set'), { 'a.bin': noise(100, 1) })
   const key = `file ${join(root, 'a.bin')}`
   await made.hash(root)
@@ -194,7 +210,7 @@ test('a name is added once, listed and removed, and the files stay', async (t) =
 test('an unchanged dataset of many files is not looked up file by file, and any change is noticed', async (t) => {
   const store = await openStore({ dir: await scratch(t) })
   t.teardown(async () => await store.close())
-  const made = new DataLibrary(store.data)
+  const made = new DataLibrary(store.data, inAnHour)
   const root = await scratch(t)
   for (let at = 0; at < 1000; at++) writeFileSync(join(root, `${at}.txt`), `${at}`)
   let writes = 0
@@ -220,7 +236,7 @@ test('an unchanged dataset of many files is not looked up file by file, and any 
 test('a large file that was just hashed is checked by its stamp, and by its content once that differs', async (t) => {
   const root = await writeSet(await scratch(t), { 'a.bin': noise(33 * MIB, 1) })
   const file = join(root, 'a.bin')
-  const made = await library(t)
+  const made = await library(t, inAnHour)
   const set = await made.hash(root)
   const later = await made.hash(root)
   // Only hashing the chunk again would show that this digest is wrong.

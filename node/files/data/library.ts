@@ -1,6 +1,6 @@
 /**
  * The requester's datasets: local files that are hashed once and served in place. Digests are cached by path, size,
- * timestamps and inode, so a second run with the same dataset rehashes nothing.
+ * timestamps and inode, so a second run with the same dataset rehashes only files that had just been written.
  */
 import { hash } from 'node:crypto'
 import { stat } from 'node:fs/promises'
@@ -29,7 +29,7 @@ import { MAX_COPY_BYTES } from './dataset-copies.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { FileRecords, type StampedFile } from './file-records.ts'
 import { InPlaceSet, type PlacedFile } from './in-place.ts'
-import { type FoundFile, type FoundTree, scan, scanTree, stampOf, stampOfTree } from './scan.ts'
+import { type FoundFile, type FoundTree, isSettledStamp, scan, scanTree, stampOf, stampOfTree } from './scan.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 import { omitUndefined } from '../../core/given.ts'
 
@@ -62,6 +62,7 @@ interface HashedTree {
  * PATH` and `set DIGEST ROOT`.
  */
 export class DataLibrary {
+  readonly now: () => number
   #section: Section
   readonly #records: FileRecords
   #names = new Map<string, NamedData>()
@@ -74,9 +75,10 @@ export class DataLibrary {
   /** The latest datasets of many files, by root. While one is unchanged, its files need not be looked up one by one. */
   readonly #largeTrees = new RecentMap<string, HashedTree>(MAX_LARGE_TREES)
 
-  constructor(section: Section) {
+  constructor(section: Section, now: () => number = Date.now) {
+    this.now = now
     this.#section = section
-    this.#records = new FileRecords(section)
+    this.#records = new FileRecords(section, now)
   }
 
   async open(): Promise<void> {
@@ -176,7 +178,9 @@ export class DataLibrary {
         tree.files.map(({ file, isLocal }) => ({ file, isLocal }))
       )
     }
+    const nowAt = this.now()
     const set = await this.#hashTree(root, tree)
+    if (!tree.files.every((found) => isSettledStamp(found.stamp, nowAt))) return set
     const { digest, bytes, name, sizeBytes } = set.sealed
     const findings = this.#findings.get(keyOf(root, digest))!
     this.#largeTrees.set(root, { stamp, manifest: { digest, bytes, name, sizeBytes }, findings })
@@ -304,10 +308,10 @@ export class DataLibrary {
     return new InPlaceSet(root, manifest, files, async (file) => await this.#forgetDigests([file]))
   }
 
-  /** The cached digests of a file's chunks, or undefined if the file is new or has changed. */
+  /** The cached digests of a file's chunks, or undefined if the file is new or may have changed. */
   async cachedDigests(found: StampedFile, chunkBytes: number): Promise<Uint8Array | undefined> {
     const record = await this.#records.get(found, chunkBytes)
-    return record && digestBytes(record.digests)
+    return record?.isSettled === true ? digestBytes(record.digests) : undefined
   }
 
   async #forgetDigests(files: readonly string[]): Promise<void> {

@@ -12,6 +12,7 @@ import { CHUNK_BYTES } from '../blob/manifest.ts'
 import type { DatasetCopy } from './dataset-copies.ts'
 import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from './disk-files.ts'
 import type { DataLibrary, NamedData } from './library.ts'
+import { isSettledStamp } from './scan.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
 /** Shorter contents, such as `0` or `{}`, can be equal by chance. They match only if the file name matches too. */
@@ -156,12 +157,13 @@ export class Recognizer {
     const key = `${id} ${stamp.sizeBytes} ${stamp.ctimeNs}`
     let digest = this.#digests.get(key)
     if (digest === undefined) {
+      const isSettled = isSettledStamp(stamp, this.#library.now())
       const chunkDigests = await this.#library.cachedDigests({ file, stamp }, CHUNK_BYTES)
       digest = chunkDigests
         ? hash('sha256', chunkDigests)
         : await digestOfChunks(createReadStream(bytesOf(file))).catch(skipUnreachable)
       if (digest === undefined) return undefined
-      this.#digests.set(key, digest)
+      if (isSettled) this.#digests.set(key, digest)
     }
     return fingerprint(file, stamp.sizeBytes, digest)
   }

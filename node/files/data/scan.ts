@@ -10,6 +10,7 @@ import { nameOf, shownName } from '../archive/byte-names.ts'
 import { CredentialFilter } from '../archive/credential-files.ts'
 import { pathProblem, targetProblem } from '../archive/names.ts'
 import { KEY_FILE, nodeFolderProblem } from '../archive/node-folder.ts'
+import { hasSettled } from '../archive/pack-cache.ts'
 import type { Attributes, Manifest, ManifestEntry } from '../blob/manifest.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
@@ -64,6 +65,14 @@ export function stampOf({ size, mtimeNs, ctimeNs, ino }: BigIntStats): FileStamp
 /** Whether two stamps are equal. */
 export function sameStamp(a: FileStamp, b: FileStamp): boolean {
   return a.sizeBytes === b.sizeBytes && a.mtimeNs === b.mtimeNs && a.ctimeNs === b.ctimeNs && a.inode === b.inode
+}
+
+/**
+ * Whether a stamp vouches for the content that is read after `nowAt`. Unlike an upload, a dataset is trusted on every
+ * file system: it is too large to be read for each job.
+ */
+export function isSettledStamp({ ctimeNs }: FileStamp, nowAt: number): boolean {
+  return hasSettled(Number(ctimeNs) / 1e6, nowAt)
 }
 
 /** A digest that changes with any name, stamp or attribute in a tree. */
