@@ -48,12 +48,9 @@ export async function excludeFromUploads(
   }
 }
 
-/**
- * Whether `excludeFromUploads` has marked this directory. Releases up to 0.5.0 wrote only the pattern `*` into the
- * `.gitignore`.
- */
+/** Whether `excludeFromUploads` has marked this directory. */
 export function isResultFolder(dir: string): boolean {
-  return [RESULT_MARK, '*\n'].includes(peekText(join(dir, '.gitignore')))
+  return peekText(join(dir, '.gitignore')) === RESULT_MARK
 }
 
 /** Undoes `excludeFromUploads` after a rejected submission, and rethrows its error. */

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { writeSet } from '../../../files/data/_sets.ts'
 import { MAX_COPY_BYTES } from '../../../files/data/dataset-copies.ts'
 import type { JobSubmission } from '../../job.ts'
@@ -132,7 +133,8 @@ test('a job is warned if the one before it writes into a directory that it uploa
   const dir = await writeSet(join(network.dir, 'project'), {
     'data/anna/rows.txt': 'old',
     'data/.gitignore': '*.pt',
-    'marked/.gitignore': '*\n'
+    'ignored/.gitignore': '*\n',
+    'marked/.gitignore': RESULT_MARK
   })
   const warningsWith = async (name: string) => {
     await submit(name, { output: join(dir, name) })
@@ -140,6 +142,7 @@ test('a job is warned if the one before it writes into a directory that it uploa
     return (await submit('train', { after: ['between'], source: { dir } })).archive.uploadWarnings ?? []
   }
   t.regex((await warningsWith('data')).join(), /data is uploaded as it is now.* --data NAME=job:data$/)
+  t.regex((await warningsWith('ignored')).join(), /ignored is uploaded as it is now/)
   t.deepEqual(await warningsWith('marked'), [])
 })
 

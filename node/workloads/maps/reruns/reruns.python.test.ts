@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { openStore } from '../../../core/store/store.ts'
 import { digestOfContent } from '../../../files/archive/content-digest.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
@@ -59,11 +60,12 @@ test('in the default folder, results for other arguments are kept beside it, and
 
 test("an output directory with the user's files is named as left out of the upload", async (t) => {
   const { begin, ended, dir, write, maps } = setUp(t)
-  write({ 'data/words.txt': 'mine', 'marked/.gitignore': '*\n' })
+  write({ 'data/words.txt': 'mine', 'marked/.gitignore': RESULT_MARK, 'ignored/.gitignore': '*\n' })
   const notes = {
     data: /^data\/: it is the output/,
     marked: /^$/,
-    fresh: /^marked\/files\/.*listed in marked\/\.gitignore[^:]*$/
+    ignored: /^ignored\/: it is the output/,
+    fresh: /^ignored\/files\/.*listed in ignored\/\.gitignore[^:]*$/
   }
   for (const [folder, expected] of Object.entries(notes)) {
     const { leftOut = [] } = await begin(['a'], COPY, { output: join(dir, folder) })
