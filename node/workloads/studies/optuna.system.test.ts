@@ -1,4 +1,5 @@
 /** Tests with the real Optuna. */
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +14,13 @@ const missing = await findPython().then(
   (error: Error) => `: ${error.message.split('.')[0]}`
 )
 const it = missing === '' ? test.serial : test.serial.skip
+
+/** A user of the gp searcher has installed its packages into the environment that these tests use too. */
+async function hasGpPackages(): Promise<boolean> {
+  const python = await ensureOptuna({ onProgress: () => {} })
+  return spawnSync(python, ['-I', '-c', 'import scipy, torch']).status === 0
+}
+const withoutGp = missing === '' && (await hasGpPackages()) ? test.serial.skip : it
 
 const PLAN: StudyPlan = {
   space: {
@@ -92,21 +100,14 @@ test('if the searcher ends unexpectedly, the error has its last words', async (t
   await t.throwsAsync(openOptuna(python, { plan: PLAN, trials: [] }), error)
 })
 
-it(`[needs Python${missing}] the error of GP without its packages says how to install them`, async (t) => {
-  const python = await ensureOptuna({ onProgress: (line) => t.log(line) })
-  const plan: StudyPlan = { ...PLAN, searcher: { name: 'gp', seed: 1 } }
-  const opened = openOptuna(python, { plan, trials: [] })
-  const error = await opened.then(
-    async (searcher) => {
-      await searcher.close()
-      return undefined
-    },
-    (failure: Error & { code?: string }) => failure
-  )
-  if (error === undefined) {
-    t.pass('scipy and torch are installed')
-    return
+withoutGp(
+  `[needs Python${missing}] [needs Optuna without scipy or torch] the error of GP says how to install its packages`,
+  async (t) => {
+    const python = await ensureOptuna({ onProgress: (line) => t.log(line) })
+    const plan: StudyPlan = { ...PLAN, searcher: { name: 'gp', seed: 1 } }
+    await t.throwsAsync(async () => await (await openOptuna(python, { plan, trials: [] })).close(), {
+      code: 'ERR_SEARCHER_MISSING',
+      message: /needs (torch|scipy).*-m pip install scipy torch/
+    })
   }
-  t.is(error.code, 'ERR_SEARCHER_MISSING')
-  t.regex(error.message, /needs (torch|scipy).*-m pip install scipy torch/)
-})
+)
