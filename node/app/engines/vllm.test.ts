@@ -77,7 +77,6 @@ test("only a user's own vLLM may fall back to an older driver, and only a pin ex
     const { needs, alternatives } = await own(text)
     t.is(needs.gpus?.ptx?.driver, text === pinned ? '595' : undefined, text)
     t.true(needs.gpus?.ptxFromLock, text)
-    // Without `minCuda`, a provider with 0.7.0 applies the rule by itself.
     t.like(alternatives[0]?.choices[0].needs.gpus, { ptx: undefined, ptxFromLock: undefined, minCuda: '0' }, text)
   }
   // A lock, or the local environment, replaces the engine's file but not its directory.

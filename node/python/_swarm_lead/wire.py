@@ -1,4 +1,4 @@
-"""The connection between a member and the lead's file server. Members may run different releases, so only add to it.
+"""The connection between a member and the lead's file server.
 
 Each frame is a length and that many bytes. The client's first frame is `secret()`. A request is the JSON array
 `[operation, *arguments]`, and its answer is `{"value": …}` or `{"error": [errno, text, path]}`. A file's content is a

@@ -6,7 +6,7 @@ from ray.train import UserCallback
 
 from swarm import _report
 
-# Programs that set RAY_TRAIN_CALLBACKS themselves may name it as it was called in version 0.1.0.
+# Programs that set RAY_TRAIN_CALLBACKS themselves name it here, as the manual says.
 # It uses internals that older versions of Ray lack.
 with contextlib.suppress(ImportError):
     from _swarm_ray.train import Recovery as Recovery

@@ -1,6 +1,6 @@
 /**
  * A job can bind torch to PyTorch's CPU index without requiring that index. Providers that can use it save gigabytes of
- * CUDA libraries. The others, and older ones, take the same version from their own index.
+ * CUDA libraries. The others take the same version from their own index.
  */
 import { allowedIndex, CPU_INDEX, type IndexNeeds, indexesOf } from '../../../../protocol/fit/indexes.ts'
 import { indexId, optionalRequirementsIn } from '../packages/optional-requirements.ts'
