@@ -1,8 +1,8 @@
+import { readFileSync } from 'node:fs'
 import test from 'ava'
-import colors from 'picocolors'
-import type { Sink } from '../../terminal/output.ts'
+import { plainSink } from '../../terminal/output.ts'
 import { newEntries } from './changes.ts'
-import { printChanges, printNotices } from './changes-text.ts'
+import { printChanges } from './changes-text.ts'
 
 const BEFORE = `# Changelog
 
@@ -36,42 +36,67 @@ test('a reworded entry is new only to those who lack its release', (t) => {
   t.like(newEntries('', after)[1], { text: 'The very first release.' })
 })
 
-test('the notices of all new releases come first, and every entry once under its heading', (t) => {
-  const changes = newEntries(
-    '',
-    `## 0.3.0
+/** What a user without any of these entries sees. */
+function printed(changelog: string, width = 80): string[] {
+  const lines: string[] = []
+  const sink = { ...plainSink(() => {}), line: (text = '') => void lines.push(...text.split('\n')), width }
+  printChanges(sink, newEntries('', changelog), 'cat CHANGELOG.md')
+  return lines
+}
+
+test('a few entries are printed whole: the steps for everybody, those for a group, security fixes, the rest', (t) => {
+  const changelog = `## 0.3.0
 ### Added
 - Naps.
 ### Security
 Update providers first.
+### Before you update, if you nap
+- Set an alarm.
 ### Before you update
-- Wake the node.
+- **Wake the node**, because it does not wake by itself.
 ## 0.2.0
-- Loose.
 ### Before you update
 - Back up.`
-  )
-  const lines: string[] = []
-  const sink = { line: (text: string) => void lines.push(text), colors: colors.createColors(false), width: 80 } as Sink
-  printNotices(sink, changes)
-  printChanges(sink, '0.1.0', '0.3.0', changes)
-  t.is(
-    lines.join('\n'),
-    `Before you update: 0.3.0
-- Wake the node.
+  t.deepEqual(printed(changelog, 60), [
+    'Before you update',
+    '- Wake the node, because it does not wake by itself.',
+    '- Back up.',
+    'Before you update, if you nap',
+    '- Set an alarm.',
+    'Security',
+    '- Update providers first.',
+    'Added',
+    '- Naps.'
+  ])
+  t.deepEqual(printed(changelog, 45).slice(1, 3), ['- Wake the node, because it does not wake by', '  itself.'])
+  t.deepEqual(printed(''), [])
+})
 
-Before you update: 0.2.0
-- Back up.
+test('of many entries, the first ones get a line each, and the last lines say where all of them are', (t) => {
+  const changelog = `## 0.2.0
+### Fixed
+${'- A bug.\n'.repeat(20)}
+### Security
+- A hole.
+### Before you update, if you nap
+${'- Set an alarm.\n'.repeat(4)}
+### Before you update
+- Wake the node, because it does not wake by itself, not even in the morning.`
+  t.deepEqual(printed(changelog, 60), [
+    'Before you update',
+    '- Wake the node, because it does not wake by itself, not ev…',
+    'Before you update, if you nap',
+    ...Array.from({ length: 4 }, () => '- Set an alarm.'),
+    'Read all 5 steps, 1 security fix and 20 other changes:',
+    '  cat CHANGELOG.md'
+  ])
+})
 
-Security: 0.3.0
-- Update providers first.
-
-updated swarm 0.1.0 → 0.3.0
-
-Added: 0.3.0
-- Naps.
-
-0.2.0
-- Loose.`
-  )
+test('the whole changelog takes ten lines, also in a narrow terminal', (t) => {
+  const changelog = readFileSync(new URL('../../../../CHANGELOG.md', import.meta.url), 'utf8')
+  for (const width of [30, 80, 200]) {
+    const lines = printed(changelog, width)
+    t.true(lines.length <= 10 && lines.every((line) => line.length <= width), lines.join('\n'))
+    t.is(lines.at(-1), '  cat CHANGELOG.md')
+  }
 })

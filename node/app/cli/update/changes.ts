@@ -8,11 +8,17 @@ export interface Change {
   text: string
 }
 
-/** The sections to read before an update, in the order in which they are shown. */
-export const NOTICE_SECTIONS: readonly string[] = ['Before you update', 'Security']
+/** Has the steps for everybody. A longer heading that starts with these words has those for a group of users. */
+export const STEPS_SECTION = 'Before you update'
+export const SECURITY_SECTION = 'Security'
 
+export function isStep({ section }: Pick<Change, 'section'>): boolean {
+  return section.startsWith(STEPS_SECTION)
+}
+
+/** Whether the user should read this entry before updating. */
 export function isNotice({ section }: Pick<Change, 'section'>): boolean {
-  return NOTICE_SECTIONS.includes(section)
+  return isStep({ section }) || section === SECURITY_SECTION
 }
 
 /**

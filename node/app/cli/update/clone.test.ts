@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -53,10 +54,13 @@ test('the new changelog is read while the clone is unchanged, and its commit is 
   t.is(prepared.changelog, 'read me first')
   t.is(git(clone, 'rev-parse', 'HEAD'), before)
   t.false(existsSync(join(clone, 'CHANGELOG.md')) || existsSync(join(clone, 'installed')))
-  commit(upstream, 'later')
+  const printChangelog = (): string => execSync(prepared.changelogCommand, { encoding: 'utf8' })
+  t.is(printChangelog(), 'read me first')
+  commit(upstream, 'later', 'CHANGELOG.md')
   git(clone, 'fetch', '--quiet')
   await prepared.install()
   t.is(git(clone, 'rev-parse', 'HEAD'), shown)
+  t.is(printChangelog(), 'read me first')
 })
 
 test('a clone that is ahead of its upstream keeps its commits', async (t) => {

@@ -11,6 +11,7 @@ import { count } from '../../format/units.ts'
 import type { PreparedUpdate } from './prepared.ts'
 
 const MAX_SHOWN_FILES = 5
+const SHORT_COMMIT_LENGTH = 12
 /** Large, because the whole changelog is read from git's stdout. */
 const MAX_OUTPUT_BYTES = 64 * 2 ** 20
 
@@ -49,6 +50,7 @@ export async function prepareClone(root: string): Promise<PreparedUpdate> {
   const hasChangelog = commit !== undefined && (await git(root, 'ls-tree', commit, 'CHANGELOG.md')) !== ''
   return {
     changelog: hasChangelog ? await git(root, 'show', `${commit}:CHANGELOG.md`) : '',
+    changelogCommand: `${gitCommand} show ${commit?.slice(0, SHORT_COMMIT_LENGTH) ?? 'HEAD'}:CHANGELOG.md`,
     install: () => installCommit(root, commit ?? 'HEAD')
   }
 }

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, execSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -24,6 +24,8 @@ test('a package that was installed globally is replaced by the one in a file, an
   execFileSync('npm', ['install', '--offline', '--silent', '--global', '--prefix', join(folder, 'prefix'), first])
   const prepared = await preparePackage(root, second)
   t.is(prepared.changelog, '## 0.2.0')
+  for (const { changelogCommand } of [prepared, await preparePackage(root, join(folder, '0.2.0'))])
+    t.is(execSync(changelogCommand, { encoding: 'utf8' }), '## 0.2.0')
   t.like(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')), { version: '0.1.0' })
   await prepared.install()
   t.like(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')), { version: '0.2.0' })

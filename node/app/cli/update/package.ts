@@ -45,6 +45,9 @@ export async function preparePackage(root: string, file: string | undefined): Pr
   const args = ['install', '--global', '--prefix', dirname(project), '--no-audit', '--no-fund', resolve(file)]
   return {
     changelog: (await readFromPackage(file, 'CHANGELOG.md')).toString(),
+    changelogCommand: statSync(file).isDirectory()
+      ? `cat ${shellWord(resolve(file, 'CHANGELOG.md'))}`
+      : `tar -xOf ${quotedPath} package/CHANGELOG.md`,
     install: () => step(`npm install ${basename(file)}`, () => quietly('npm', args))
   }
 }

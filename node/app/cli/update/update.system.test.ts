@@ -68,10 +68,7 @@ onProvider(
     git(upstream, 'commit', '--quiet', '--message=second')
     const updated = await requester.runInClone('update', '--yes')
     t.is(updated.code, 0, updated.stderr)
-    t.regex(
-      updated.stdout,
-      /^Security: Unreleased\n- Something safer\.\n\nupdated swarm .* → .*\n\nUnreleased\n- Something new\.\n$/
-    )
+    t.regex(updated.stdout, /^Security\n- Something safer\.\nChanges\n- Something new\.\nupdated swarm .* → .*\n$/)
     t.regex(updated.stderr, /the node is running .* now \(pid \d+\); 2 jobs of yours keep running/)
     t.regex((await provider.run('status')).stdout, /newer version +\S+ \(\w+\) is in .*clone/)
 

@@ -1,6 +1,6 @@
 /**
- * `swarm update`: installs another version of Swarm, prints the changes, and restarts the running node if the user
- * agrees.
+ * `swarm update`: summarizes what another version of Swarm changes, installs it, and restarts the running node if the
+ * user agrees.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,12 +12,12 @@ import type { Invocation } from '../../command/command.ts'
 import { backgroundError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, type Sink } from '../../terminal/output.ts'
 import { canAsk, isInteractive } from '../../terminal/question.ts'
 import { deadlineOf } from '../own-node/drain.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 import { isNotice, newEntries } from './changes.ts'
-import { printChanges, printNotices } from './changes-text.ts'
+import { printChanges } from './changes-text.ts'
 import { prepareClone } from './clone.ts'
 import { preparePackage } from './package.ts'
 import { restartNode, type RestartFlags } from './restart.ts'
@@ -34,7 +34,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
     )
   const prepared = IS_PACKAGE ? await preparePackage(INSTALLED_IN, args[0]) : await prepareClone(INSTALLED_IN)
   const changes = newEntries(readFileSync(join(INSTALLED_IN, 'CHANGELOG.md'), 'utf8'), prepared.changelog)
-  printNotices(output.json ? output.err : output.out, changes)
+  printChanges(output.json ? output.err : output.out, changes, prepared.changelogCommand)
   if (changes.some(isNotice) && !(await confirmUpdate(invocation))) {
     output.err.line(`nothing was changed; the version is still ${from}`)
     return ExitCode.stopped
@@ -42,10 +42,14 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
   await prepared.install()
   const to = await versionIn(source)
   if (from !== to) await updateEnvironment(invocation)
-  if (!output.json) printChanges(output.out, from, to, changes)
+  if (!output.json) printVersion(output.out, from, to)
   const { exitCode, node } = await restartNode(invocation, deadlineMs)
   if (output.json) printJson(output, { from, to, changes, node })
   return exitCode
+}
+
+function printVersion({ line, colors }: Sink, from: string, to: string): void {
+  line(from === to ? `swarm ${to} is the newest version here` : `updated swarm ${from} → ${colors.bold(to)}`)
 }
 
 /** Non-interactive runs proceed without a prompt. */
