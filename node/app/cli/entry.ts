@@ -18,9 +18,10 @@ export async function runCommand(rawArgv: string[], isStartCommand: boolean): Pr
   process.exitCode = await execute(await programFor(argv, isStartCommand), argv)
 }
 
-/** Also changes `process.argv`, from which a confined node and the next restart get their arguments. */
+/** Also changes `process.argv` and `process.env`, which a confined node and the next restart inherit. */
 async function restartArguments(rawArgv: readonly string[]): Promise<string[]> {
-  const argv = (await import('./start/restart-arguments.ts')).withCurrentFlags(rawArgv)
+  const { argv, env } = (await import('./update/removed-flags.ts')).withoutRemovedFlags(rawArgv)
+  Object.assign(process.env, env)
   process.argv.splice(2, Infinity, ...argv)
   return argv
 }
