@@ -35,16 +35,18 @@ export function readManifest(path: string): ManifestFile {
   const hasCopies = copy !== '' && existsSync(copiesDir)
   const originalFolder = folderOf(manifest)
   const cells = manifest.cells.map(({ cell, parameters, file: content }): Cell => {
-    const checked = ScenarioSchema.safeParse(content)
+    // Scenarios up to 0.9.0 could have `revision: current`, which is how all of them run now.
+    const { revision: _, ...fields } = content as typeof content & { revision?: 'current' }
+    const checked = ScenarioSchema.safeParse(fields)
     if (checked.success)
       return { index: cell, parameters, file: hasCopies ? withCopies(checked.data, originalFolder) : checked.data }
-    const fields = checked.error.issues.flatMap((issue) =>
+    const refused = checked.error.issues.flatMap((issue) =>
       issue.code === 'unrecognized_keys'
         ? issue.keys.map((key) => [...issue.path, key].join('.'))
         : issue.path.join('.')
     )
     throw new UsageError(
-      `${file}: the scenario of cell ${cell} cannot be read by this version: it does not accept ${fields.join(', ')}`,
+      `${file}: the scenario of cell ${cell} cannot be read by this version: it does not accept ${refused.join(', ')}`,
       `check out commit ${manifest.code.commit}, which made it`
     )
   })

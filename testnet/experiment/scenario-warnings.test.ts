@@ -14,12 +14,9 @@ test('the template has no setting without effect', (t) => {
   t.deepEqual(readSingleScenario(`${import.meta.dirname}/template.yaml`).warnings, [])
 })
 
-test('`revision: current` is accepted and changes nothing, and what selected another protocol is refused', (t) => {
-  const plain = scenarioOf(t, JOBS)
-  t.deepEqual(plain.warnings, [])
-  t.deepEqual(scenarioOf(t, `revision: current\n${JOBS}`), plain)
-  t.deepEqual(scenarioOf(t, JOBS, {}, ['revision=current']), plain)
-  t.throws(() => scenarioOf(t, `revision: queues\n${JOBS}`), { message: /remove the field, or check out the commit/ })
+test('the fields that selected a protocol are refused', (t) => {
+  t.deepEqual(scenarioOf(t, JOBS).warnings, [])
+  t.throws(() => scenarioOf(t, `revision: current\n${JOBS}`), { message: /revision/ })
   t.throws(() => scenarioOf(t, JOBS.replace('every', 'calls: true, every')), { message: /calls/ })
 })
 

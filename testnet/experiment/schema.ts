@@ -387,14 +387,6 @@ export const ScenarioSchema = map({
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, { error: NAME_HINT })
     .describe('Names the experiment.'),
   description: z.string().optional().describe('What the experiment is for. It is shown in the report.'),
-  // Scenario files that people have saved contain this field. It has no effect.
-  revision: z
-    .literal('current', {
-      error:
-        'no revision: remove the field, or check out the commit in the manifest.json of the result that you want to repeat'
-    })
-    .optional()
-    .meta({ deprecated: true }),
   level: oneOf(['S', 'R', 'T'])
     .optional()
     .describe(

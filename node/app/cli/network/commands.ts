@@ -23,9 +23,8 @@ export function addNetworkCommands(program: Command): void {
       new Option(
         '--shared-secret',
         'instead of members, give it one invitation for everybody, which never expires'
-      ).conflicts(['managed', 'name', 'key'])
+      ).conflicts(['name', 'key'])
     )
-    .addOption(new Option('--managed').hideHelp())
   addMemberCommands(network)
   add('renew', 'rotate the shared secret of this network; nodes need the new invitation to stay in it').runs(
     load,

@@ -66,7 +66,6 @@ test.serial('a founding that is refused changes nothing', async (t) => {
   const refusals: Array<[string[], RegExp]> = [
     [['--key', join(dir, 'missing', 'lab.key')], /cannot be written to .*\(ENOENT\)/],
     [['--key', dir], /exists already/],
-    [['--shared-secret', '--managed'], /cannot be used with/],
     [['--shared-secret', '--name', 'anna'], /cannot be used with/]
   ]
   for (const [flags, message] of refusals) {

@@ -82,7 +82,7 @@ test.serial('commands take and show the names of members', async (t) => {
 
 test.serial('a new identity key says that it is no member, and that the old one still is', async (t) => {
   const anna = machine(t, 'anna')
-  await anna.json('network', 'new', 'lab', '--managed')
+  await anna.json('network', 'new', 'lab')
   const { peer } = await anna.json('status')
   await anna.run('stop')
   const { stderr } = await anna.run('key', 'new')

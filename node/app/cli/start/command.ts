@@ -84,6 +84,4 @@ export async function addSettings(command: Command): Promise<void> {
     const option = new Option(flags, description).helpGroup(heading)
     command.addOption(key === 'notify' ? option.argParser(appendValue) : option)
   }
-  // Start scripts have this flag from when it was not the default.
-  command.addOption(new Option('--strict').hideHelp())
 }
