@@ -14,9 +14,6 @@ export interface ServiceOptions {
   deadlineMs: number
 }
 
-/** The first line of every systemd unit that Swarm has written. */
-export const UNIT_HEADER = '# Written by `swarm service install`, which replaces it.'
-
 /** The maximum time that a node needs to shut down once its jobs have ended (see running/closing/closing.ts). */
 const CLOSE_SECONDS = 210
 
@@ -44,7 +41,7 @@ TasksMax=infinity
 export function systemdUnit({ swarm, dataDir, env, deadlineMs }: ServiceOptions, isSystem: boolean): string {
   const deadline = Math.ceil(deadlineMs / 1000)
   const variables = Object.entries(env).map(([name, value]) => `Environment=${quoted(`${name}=${value}`)}`)
-  return `${UNIT_HEADER}
+  return `# Written by \`swarm service install\`, which replaces it.
 [Unit]
 Description=Swarm node in ${dataDir.replaceAll('%', '%%')}
 ${isSystem ? SYSTEM_UNIT : ''}StartLimitIntervalSec=0

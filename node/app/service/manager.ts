@@ -7,8 +7,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { shellWord } from '../../core/text/shell-word.ts'
-import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
-import { launchdAgent, type ServiceOptions, systemdUnit, UNIT_HEADER } from './files.ts'
+import { launchdAgent, type ServiceOptions, systemdUnit } from './files.ts'
 import { NeedrestartExclusion } from './needrestart.ts'
 import { namesIn } from '../../machine/privileged/host/read.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
@@ -147,17 +146,6 @@ export class Service {
     if (start) await this.#systemctl('start', this.name)
   }
 
-  /** Adds the needrestart exclusion to a system service that an older version installed. Returns a warning if it cannot. */
-  upgrade(): string | undefined {
-    if (!this.#isSystem || !existsSync(this.file)) return undefined
-    try {
-      if (readFileSync(this.file, 'utf8').startsWith(UNIT_HEADER)) this.#needrestart.add()
-      return undefined
-    } catch (error) {
-      return `needrestart may restart ${this.name} during a job, because it could not be excluded: ${(error as Error).message}`
-    }
-  }
-
   /** Exists if it was Swarm that enabled lingering for this user. */
   get #lingerMarker(): string {
     return join(dirname(this.file), '.swarm-enabled-linger')
@@ -228,14 +216,6 @@ export class Service {
   /** Whether the installed file matches what these options would generate. */
   isCurrent(options: ServiceOptions): boolean {
     return existsSync(this.file) && readFileSync(this.file, 'utf8') === this.text(options)
-  }
-
-  /**
-   * Whether the system unit is from version 0.3.0 or older. It lacks cgroup delegation, so jobs run outside the
-   * service.
-   */
-  get lacksDelegation(): boolean {
-    return this.#isSystem && existsSync(this.file) && !readFileSync(this.file, 'utf8').includes(DELEGATED)
   }
 
   /** A warning about OS restrictions that apply to the service, but not to a node started in a terminal. */

@@ -54,15 +54,12 @@ test('a service can be installed twice and removed twice', async (t) => {
   t.like(await service.state(), { installed: false, enabled: false, running: false })
 })
 
-test("root's unit has its own cgroups and starts after firewalls, and one without that is recognized", async (t) => {
+test("root's unit has its own cgroups and starts after firewalls", async (t) => {
   const service = new Service('/srv/node', fakeOs(t).os)
   await service.install(OPTIONS, false)
   const text = readFileSync(service.file, 'utf8')
   t.regex(text, /^Delegate=yes$/m)
   t.regex(text, /^After=.* docker\.service .* ufw\.service$/m)
-  t.false(service.lacksDelegation)
-  writeFileSync(service.file, '[Service]\nExecStart=/usr/bin/swarm start\n')
-  t.true(service.lacksDelegation)
 })
 
 test('each data folder has a service of its own', (t) => {
@@ -101,23 +98,13 @@ test('needrestart spares a service until it has stopped', async (t) => {
   t.true(existsSync(os.needrestartDir))
 })
 
-test("an update excludes an older service from needrestart, but not the owner's own unit, and keeps edits", async (t) => {
+test("installing a service again keeps the owner's edit of the needrestart exclusion", async (t) => {
   const { os } = fakeOs(t)
   const service = new Service('/srv/node', os)
   const exclusion = join(os.needrestartDir, 'conf.d', `${service.name}.conf`)
-  t.is(service.upgrade(), undefined)
-  mkdirSync(os.systemUnits)
-  writeFileSync(service.file, '[Service]\n')
-  service.upgrade()
-  t.false(existsSync(exclusion))
-  writeFileSync(service.file, '# Written by `swarm service install`, which replaces it.\n[Unit]\n')
-  writeFileSync(os.needrestartDir, '')
-  t.regex(service.upgrade() ?? '', /needrestart may restart/)
-  rmSync(os.needrestartDir)
-  t.is(service.upgrade(), undefined)
-  t.regex(readFileSync(exclusion, 'utf8'), /override_rc/)
+  await service.install(OPTIONS, false)
   writeFileSync(exclusion, '# edited')
-  service.upgrade()
+  await service.install(OPTIONS, false)
   t.is(readFileSync(exclusion, 'utf8'), '# edited')
 })
 

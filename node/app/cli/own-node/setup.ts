@@ -11,7 +11,7 @@ import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { Service } from '../../service/manager.ts'
-import { printJson, warn } from '../../terminal/output.ts'
+import { printJson } from '../../terminal/output.ts'
 import { hasNodeStarted } from '../../../core/store/ownership.ts'
 import { excludeConfinedNode } from '../../setup/confinement.ts'
 
@@ -25,9 +25,6 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   if (flags.remove === true) return await removeSetup(invocation)
   if (flags.data === true) throw new UsageError('--data requires --remove', 'swarm setup --remove --data')
   const { config } = await findNode(flags, env)
-  // `swarm update` runs this command in the new version, also if the node is not restarted.
-  const serviceWarning = new Service(config.dataDir).upgrade()
-  if (serviceWarning !== undefined) warn(output.err, serviceWarning)
   const { installed, python } = await setUp(config)
   if (output.json) return printJson(output, { installed, python })
   if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)

@@ -29,7 +29,6 @@ import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
 import { handover } from '../../../machine/privileged/monitor/confined.ts'
-import { Service } from '../../service/manager.ts'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
 /** The flags of `start` that are not settings. */
@@ -75,9 +74,6 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const shouldConfine = isConfinedByDefault(loadedConfig.config)
   if (shouldConfine) output.err.line('this node serves strangers; testing whether it can give up root …')
   if (flags.detach === true) return await startDetached(invocation, config, socket)
-  // An update with npm or git runs no other code of the new version.
-  const serviceWarning = new Service(config.dataDir).upgrade()
-  if (serviceWarning !== undefined) warn(output.err, serviceWarning)
   loadedConfig = await withFreePort(loadedConfig, output.err)
   if (loadedConfig.config.confine === true) {
     const { execMonitor, checkConfinable } = await import('../../daemon/confine.ts')
