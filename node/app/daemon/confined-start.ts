@@ -2,10 +2,11 @@
  * The state that `swarm start` passes to the confined node: the settings that root loaded, and the real destination of
  * its output.
  */
-import { mkdirSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { deserialize, serialize } from 'node:v8'
 import type { LoadedConfig } from '../../core/config/index.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
 import { confinedFolder, type Handover } from '../../machine/privileged/monitor/confined.ts'
 import { backgroundLog } from '../connection/connect.ts'
 import { type StderrKind, stderrKind } from './log-file.ts'
@@ -39,6 +40,6 @@ export function resumeStart({ start, dataDir }: Handover): StartState {
   for (const name of ['stdout', 'stderr'] as const) Object.assign(process[name], packed[name])
   const tmpDir = join(confinedFolder(dataDir), 'tmp')
   rmSync(tmpDir, { recursive: true, force: true })
-  mkdirSync(tmpDir, { recursive: true, mode: 0o700 })
+  makeFolderSync(tmpDir, 0o700)
   return packed
 }
