@@ -17,7 +17,7 @@ import { PROJECT_VARIABLE } from '../../../sandbox/start-dir.ts'
 import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
-import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
+import { buildInputs, hostSystemVersion, PER_JOB_VARIABLES } from './build-inputs.ts'
 
 const COPY_TIMEOUT_MS = 5 * 60_000
 const MAX_SIZE_DIGITS = 20
@@ -45,10 +45,13 @@ export interface ProjectSurroundings {
 
 export class BuildCache implements ResolutionCache, WheelCache {
   readonly #options: BuildCacheOptions
+  readonly #readSystem: () => Promise<string>
+  #system: Promise<string> | undefined
   #projectDigest: string | undefined
 
-  constructor(options: BuildCacheOptions) {
+  constructor(options: BuildCacheOptions, readSystem: () => Promise<string> = hostSystemVersion) {
     this.#options = options
+    this.#readSystem = readSystem
   }
 
   async resolution(): Promise<Resolution | undefined> {
@@ -120,7 +123,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
     // The project's version and path end up in what is installed.
     const variables = withoutVariables(await program.fetchEnv(), UNUSED_BY_BUILDS)
     const key = setupKey(this.#options, {
-      ...(await buildInputs(this.#options, variables, lock)),
+      ...(await buildInputs(this.#options, await this.#systemAtFirstUse(), variables, lock)),
       // The steps of a project need different machines, but a build notices only the kind of GPU.
       units: [...new Set(effect.units.map(({ model }) => model))],
       withoutRay: undefined,
@@ -138,6 +141,12 @@ export class BuildCache implements ResolutionCache, WheelCache {
       signal.throwIfAborted()
       emit('environment:cache-failed', { reason: (error as Error).message })
     }
+  }
+
+  /** If the host is upgraded during a build, the result must not pass for one that was built with the new libraries. */
+  async #systemAtFirstUse(): Promise<string> {
+    this.#system ??= this.#readSystem()
+    return await this.#system
   }
 
   #store(): SetupResults | undefined {
@@ -162,7 +171,8 @@ export class BuildCache implements ResolutionCache, WheelCache {
       if (variables.some(([, value]) => namesJobFiles(value))) return undefined
       // A resolution with changes depends on which packages the program needs.
       const packages = what === 'resolution' ? undefined : this.#projectDigest
-      const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
+      const system = await this.#systemAtFirstUse()
+      const inputs = await buildInputs(this.#options, system, Object.fromEntries(variables), packages)
       // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.
       const members = info()?.members?.toSorted()
       return await work(store, setupKey(this.#options, { what, inputs, members }))

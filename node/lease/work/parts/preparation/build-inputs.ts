@@ -18,14 +18,23 @@ export const PER_JOB_VARIABLES: string[] = [
 /** An upgrade of the host's programs or libraries changes one of these. */
 const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 
-/** @param project a digest to use instead of the requirements file's */
+/** Changes when the host's kernel, programs or libraries are upgraded. */
+export async function hostSystemVersion(): Promise<string> {
+  const mtimeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
+  return JSON.stringify([process.arch, release(), await Promise.all(SYSTEM_FILES.map(mtimeOf))])
+}
+
+/**
+ * @param system from `hostSystemVersion`
+ * @param project a digest to use instead of the requirements file's
+ */
 export async function buildInputs(
   { info, effect, layers }: Pick<LeaseContext, 'info' | 'effect'> & Pick<LeaseWorkOptions, 'layers'>,
+  system: string,
   variables: Record<string, string>,
   project?: string
 ): Promise<object> {
   const { image, packages, requirements, indexes, versions } = info() ?? {}
-  const mtimeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
   return {
     egress: effect.egress,
     withoutRay: effect.withoutRay,
@@ -36,6 +45,6 @@ export async function buildInputs(
     indexes: (await layers?.indexAccess(indexes).settings())?.env,
     units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
     versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],
-    system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(mtimeOf))]
+    system
   }
 }

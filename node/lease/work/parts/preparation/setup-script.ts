@@ -11,7 +11,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
 import { restoreSnapshot } from './build-cache.ts'
-import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
+import { buildInputs, hostSystemVersion, PER_JOB_VARIABLES } from './build-inputs.ts'
 import type { LeaseLocalPaths } from './local-paths.ts'
 import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
 
@@ -155,7 +155,7 @@ export class SetupScript {
       inputs: this.#setup.inputs,
       lock: await lock(),
       data: data.map(({ name, manifest }) => `${name}=${manifest.sha256}`).toSorted(),
-      ...(await buildInputs(this.#options, { ...own, ...env }))
+      ...(await buildInputs(this.#options, await hostSystemVersion(), { ...own, ...env }))
     })
   }
 
