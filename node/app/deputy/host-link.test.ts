@@ -1,3 +1,7 @@
+/**
+ * These tests are serial, because a host gives its deputy a deadline for each guest. Here both share one thread with
+ * other files' tests, whose synchronous work can outlast it on a busy machine.
+ */
 import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
@@ -39,24 +43,27 @@ async function outcomeOf(node: FakeNode, invitation: Invitation): Promise<string
 }
 
 for (const who of ['guest', 'machine'] as const)
-  test(`${who === 'guest' ? 'a stranger' : "the host's owner"} uses a deputy's service, metered and limited`, async (t) => {
-    const scene = await start(t)
-    const { services, node } = scene[who]
-    await services.sharing.join(scene.text)
-    const { address, key } = await services.list()
-    const client = new OpenAI({ baseURL: address, apiKey: key, maxRetries: 0 })
-    let said = ''
-    for await (const { choices } of await client.chat.completions.create({ model: 'chat', messages, stream: true }))
-      said += choices[0]?.delta.content ?? ''
-    t.is(said, WORDS.join(''))
-    await client.chat.completions.create({ model: 'chat', messages })
-    await t.throwsAsync(client.chat.completions.create({ model: 'chat', messages }), { message: /^429/ })
-    t.like((await scene.deputy.services.sharing.keys())[0], {
-      node: node.identity.peer,
-      requests: 2,
-      tokens: { completion: 2 * WORDS.length }
-    })
-  })
+  test.serial(
+    `${who === 'guest' ? 'a stranger' : "the host's owner"} uses a deputy's service, metered and limited`,
+    async (t) => {
+      const scene = await start(t)
+      const { services, node } = scene[who]
+      await services.sharing.join(scene.text)
+      const { address, key } = await services.list()
+      const client = new OpenAI({ baseURL: address, apiKey: key, maxRetries: 0 })
+      let said = ''
+      for await (const { choices } of await client.chat.completions.create({ model: 'chat', messages, stream: true }))
+        said += choices[0]?.delta.content ?? ''
+      t.is(said, WORDS.join(''))
+      await client.chat.completions.create({ model: 'chat', messages })
+      await t.throwsAsync(client.chat.completions.create({ model: 'chat', messages }), { message: /^429/ })
+      t.like((await scene.deputy.services.sharing.keys())[0], {
+        node: node.identity.peer,
+        requests: 2,
+        tokens: { completion: 2 * WORDS.length }
+      })
+    }
+  )
 
 const CHANGES: Array<[string, (scene: Scene) => unknown, string]> = [
   ['nothing has changed', () => {}, 'admitted'],
@@ -80,18 +87,24 @@ const CHANGES: Array<[string, (scene: Scene) => unknown, string]> = [
     ({ invitation, guest }) => Object.assign(invitation, { peer: guest.node.identity.peer, key: 'swarm-earlier' }),
     'gone'
   ],
-  ["the deputy's node stops", async ({ deputy }) => await deputy.services.close(), 'gone'],
-  ['the deputy hangs', ({ state }) => (state.isHung = true), 'gone']
+  ["the deputy's node stops", async ({ deputy }) => await deputy.services.close(), 'gone']
 ]
 
 for (const [title, change, outcome] of CHANGES)
-  test(`an invitation through a host is ${outcome} if ${title}`, async (t) => {
+  test.serial(`an invitation through a host is ${outcome} if ${title}`, async (t) => {
     const scene = await start(t)
     await change(scene)
     t.is(await outcomeOf(scene.guest.node, scene.invitation), outcome)
   })
 
-test('a node that is still starting refuses no invitation, as a host or as the inviting node', async (t) => {
+// This one waits for the deadline, so it need not hold up the others.
+test('an invitation through a host is gone if the deputy hangs', async (t) => {
+  const { guest, invitation, state } = await start(t)
+  state.isHung = true
+  t.is(await outcomeOf(guest.node, invitation), 'gone')
+})
+
+test.serial('a node that is still starting refuses no invitation, as a host or as the inviting node', async (t) => {
   const { guest, invitation } = await start(t)
   const { peer } = (await setUp(t, openAiEngine())).node.identity
   t.is(await outcomeOf(guest.node, { ...invitation, via: { peer, addrs: [], user: 'anna' } }), 'gone')
@@ -99,7 +112,7 @@ test('a node that is still starting refuses no invitation, as a host or as the i
 })
 
 for (const who of ['deputy', 'machine'] as const)
-  test(`a ban on the ${who} ends a guest's open connection`, async (t) => {
+  test.serial(`a ban on the ${who} ends a guest's open connection`, async (t) => {
     const scene = await start(t)
     const connection = (await connect(scene.guest.node, scene.invitation)).resume()
     const ended = Promise.any([once(connection, 'end'), new Promise((resolve) => connection.once('close', resolve))])
@@ -108,14 +121,14 @@ for (const who of ['deputy', 'machine'] as const)
     await t.notThrowsAsync(ended)
   })
 
-test('a guest does not start an idle deputy', async (t) => {
+test.serial('a guest does not start an idle deputy', async (t) => {
   const { guest, invitation, ask, state } = await start(t)
   await ask('use', 'carla')
   t.is(await outcomeOf(guest.node, { ...invitation, via: { ...invitation.via!, user: 'carla' } }), 'gone')
   t.is(state.launches, 1)
 })
 
-test("guests have a bounded share, and the user's commands work while it is full", async (t) => {
+test.serial("guests have a bounded share, and the user's commands work while it is full", async (t) => {
   const { guest, invitation, ask } = await start(t)
   const connections: Duplex[] = []
   while (connections.length < MAX_GUESTS_PER_DEPUTY) connections.push(await connect(guest.node, invitation))
@@ -124,7 +137,7 @@ test("guests have a bounded share, and the user's commands work while it is full
   for (const connection of connections) connection.destroy()
 })
 
-test('connections that guests drop free their share, and never end the deputy', async (t) => {
+test.serial('connections that guests drop free their share, and never end the deputy', async (t) => {
   const { machine, invitation, ask, state } = await start(t)
   for (let count = 0; count < 2000; count++) (await connect(machine.node, invitation)).destroy(new Error('dropped'))
   await ask('session')
