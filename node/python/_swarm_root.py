@@ -11,11 +11,9 @@ _parent, _name = os.path.split(os.path.dirname(__file__))
 ROOT = _parent.rstrip("/") if _name == "swarm" else os.environ.get("SWARM_ROOT", "")
 # With `--repository`, the job starts in this directory below `/work`.
 SUBDIR = os.environ.get("SWARM_SUBDIR", "")
-try:
-    # A project whose own path is below `/work` has its files only there.
-    WORK = os.readlink(f"{ROOT}/work/.swarm-project")
-except OSError:
-    WORK = f"{ROOT}/work"
+# The real path of the upload. In place, `/work` is a link to it, or has such a link if the project lies below `/work`.
+_link = next(filter(os.path.islink, () if ROOT else ("/work", "/work/.swarm-project")), None)
+WORK = os.readlink(_link) if _link else f"{ROOT}/work"
 # In place, programs know `/work` by the path that it has on the user's machine.
 PROJECT = os.environ.get("SWARM_PROJECT_DIR", WORK)
 ANY_ROOT = r"(?:/[\w.-]+)+/swarm-[0-9a-f]{10}"
@@ -26,6 +24,10 @@ def placed(path: str) -> str:
     """Where this sandbox has a path such as `/work/a`. Any other text stays as it is."""
     is_inside = path.startswith("/") and path.split("/")[1] in FOLDERS
     return ROOT + path if is_inside and not (path + "/").startswith(ROOT + "/") else path
+
+
+def without_work_link(path: str) -> str:
+    return WORK + path[len("/work") :] if _link == "/work" and (path + "/").startswith("/work/") else path
 
 
 def unplaced(path: str) -> str:

@@ -88,7 +88,12 @@ echo "$0 $(pwd -P) $HOME $(cat prepared.txt ~/prepared.txt /work/sub/own.txt)" >
 echo cached > cache/file; cat /work/sub/cache/file >> seen.txt
 echo shared > common/$$-$SWARM_NODE_RANK; cat /work/sub/common/$$-$SWARM_NODE_RANK >> seen.txt
 echo notes > ~/notes.txt
-echo ~job >> seen.txt`
+echo ~job >> seen.txt
+for name in moved-$SWARM_NODE_RANK common/moved-$SWARM_NODE_RANK cache/moved-$SWARM_NODE_RANK; do
+  echo moved > $name.a
+  python3 -c "import os; os.rename('/work/sub/$name.a', '$name.b'); os.rename('$name.b', '/work/sub/$name.c')"
+  ln /work/sub/$name.c $name.d; ln $name.d /work/sub/$name.e; cat $name.e >> seen.txt
+done`
   })
   const setup = 'pwd -P > prepared.txt; echo home > ~/prepared.txt'
   const fields = { ray: 'none', setup, volume: `${name}:./cache`, shared: 'common' } as const
@@ -97,7 +102,7 @@ echo ~job >> seen.txt`
   await network.start(row, { name, command, fields, subdir: 'sub' })
   const view = await ended(name)
   t.is(view.outcome?.cause, 'succeeded', await network.log(view.job))
-  const seen = `${command} ${project}/sub ${home} ${project}/sub\nhome\nown\ncached\nshared\n${home}\n`
+  const seen = `${command} ${project}/sub ${home} ${project}/sub\nhome\nown\ncached\nshared\n${home}\n${'moved\n'.repeat(3)}`
   const forEachMember = (text: string): string[] => view.members.map(() => text)
   t.deepEqual(results(`${project}/sub`, '**/seen.txt'), forEachMember(seen))
   t.deepEqual(results(`${project}/sub`, '**/swarm-home/*'), forEachMember('notes\n'))

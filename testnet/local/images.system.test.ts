@@ -64,7 +64,8 @@ it(`${NEEDS} a program of the folder runs in the image as with Docker, and its f
     `import os, sys
 print(os.getcwd(), os.environ["FLAVOUR"], open("/etc/greeting").read(), flush=True)
 import swarm
-open("made.txt", "w").write("made inside")
+open("/work/made.tmp", "w").write("made inside")
+os.rename("/work/made.tmp", "made.txt")
 sys.exit(3)
 `
   )

@@ -183,7 +183,7 @@ write(f'out/{rank}', 'x')
   await running.waitFor('stdout', /hangs/)
   const { view, others } = await stage.waitForProgram(stage.requester, job)
   const rank = programOf(stage.peerOf(others[0]!), job, view.attempt)
-  t.throws(() => readdirSync(`/proc/${rank?.pid}/root/work/out`), { code: 'EACCES' })
+  t.throws(() => readdirSync(`/proc/${rank?.pid}/cwd/out`), { code: 'EACCES' })
   await stage.swarm(stage.requester, 'job', 'stop', job)
   await running.ended
   t.deepEqual(downloaded('?.txt'), ['kept', 'kept'])

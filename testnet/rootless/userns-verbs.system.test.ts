@@ -65,6 +65,19 @@ test(`${NEEDS} a job renames uploaded directories, and installs into an environm
   t.is(await sh('rm /env/lib/old; echo new > /env/lib/new; cat /env/lib/*'), 'keptnew')
 })
 
+for (const [kind, files] of Object.entries({ overlay: {}, copy: { 'sent/src/a': 'a' } }))
+  test(`${NEEDS} in place, /work is the project's mount, as its ${kind} and in an image`, async (t) => {
+    const { machine, call, name, at, sh } = await jobOf(t, { files: { ...files, 'store/base/work/own': '' } })
+    copyPrograms(at('store/base'), '/bin/sh', '/bin/ln')
+    await machine.write({})
+    await call('attachImage', name, { store: at('store'), layers: ['base'], files: {} })
+    await call('attachLocalPaths', name, { project: '/home/ann/project', home: '/home/ann' })
+    for (const inImage of [false, true]) {
+      const script = `cd /home/ann/project; ln /work/train.py a-${inImage}; ln a-${inImage} /work/b-${inImage}; pwd -P`
+      t.is(await sh(script, inImage), '/home/ann/project')
+    }
+  })
+
 test(`${NEEDS} builds, packages, volumes and images work`, async (t) => {
   const files = { 'store/apt/usr/lib/swarm/etc/tool/conf': 'conf', 'volume/seen': '' }
   const { machine, call, name, at, sh, spec } = await jobOf(t, { files })

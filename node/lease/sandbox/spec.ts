@@ -25,7 +25,7 @@ export function sandboxRootOf({ privileged, name }: { privileged: Pick<Privilege
 export const SandboxPaths = {
   /**
    * The job's writable copy of the uploaded working directory. Every process of the lease can change, rename and delete
-   * its files. Each member has its own copy.
+   * its files. Each member has its own copy. In place, this is a link to the project's own path.
    */
   work: '/work',
   /** The working directory as it was uploaded, read-only. */

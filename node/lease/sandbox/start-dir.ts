@@ -1,6 +1,6 @@
 /**
  * Where a job's processes start. With `--repository`, `/work` is the root of the repository, and they start below it.
- * With `--in-place`, they start in the second mount of `/work`.
+ * With `--in-place`, they start at the project's own path, to which `/work` is a link.
  */
 import { posix } from 'node:path'
 import { pathToFileURL } from 'node:url'

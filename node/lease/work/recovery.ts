@@ -5,6 +5,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId } from '../../../protocol/messages/messages.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
+import { workPathOf } from '../../machine/privileged/mounts/local-paths.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import type { WorkEffect } from '../../network/interpreter/world.ts'
 import { RayLease } from '../runtime/lease.ts'
@@ -40,7 +41,7 @@ export async function recoverLease(interrupted: InterruptedLease, options: Recov
     privileged,
     reports,
     maxOutputBytes: () => options.maxOutputBytes,
-    resultFolders: () => ({ ...folders, work: mounts && folders.work, wasInterrupted: true })
+    resultFolders: () => ({ ...folders, work: mounts && workPathOf(mounts), wasInterrupted: true })
   })
   let port: number | undefined
   const pack = async (): Promise<Blob | undefined> => {

@@ -120,7 +120,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     fetch: (dataset) => data?.beginImage(dataset),
     workDir: files.workDir,
     dataReady: async () => await data?.ready(context.onPreparing),
-    localHome: async () => (await program.fields()).localMounts?.home,
+    localMounts: async () => (await program.fields()).localMounts,
     onNote: (line) => files.notes.push(line),
     gpuCount: effect.units.filter(isGpu).length
   })

@@ -100,8 +100,9 @@ interface Mounts {
    */
   attachShared(name: JobName, path: string): Promise<void>
   /**
-   * Mounts `/work` a second time at `project`, and `/ray/home` at `home`, in the sandbox or its image. Call it after
-   * `attachWork` and `attachImage`. Later mounts below either path of the project appear below both. Nothing is hidden,
+   * Shows the job's files at `project`, and `/ray/home` at `home`, in the sandbox or its image. With a `home`, the files
+   * move there and `/work` becomes a link to them. Without one, they are mounted a second time. Call it after
+   * `attachWork` and `attachImage`. Later volumes below either path of the project appear below both. Nothing is hidden,
    * except an image's files if there is a `home`. Rejects like `attachVolume`.
    */
   attachLocalPaths(name: JobName, mounts: LocalMountsAndLogin): Promise<void>

@@ -22,7 +22,14 @@ import { InputPipe } from './sandbox/input-pipe.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
-import { coveredPythonProblem, type LocalMountsAndLogin, localMountsProblem, LOGIN } from './mounts/local-paths.ts'
+import {
+  coveredPythonProblem,
+  type LocalMounts,
+  type LocalMountsAndLogin,
+  localMountsProblem,
+  LOGIN,
+  withoutWorkLink
+} from './mounts/local-paths.ts'
 import { markAsKept } from './sandbox/kept-files.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
@@ -73,6 +80,7 @@ export class Job {
   readonly #activity = new ActivityReader()
   #sandbox: Sandbox | undefined
   #workOverlay: FileHandle | undefined
+  #localMounts: LocalMounts | undefined
   #tunnel: JobTunnel | undefined
   /** Sandbox folders that already have a mount attached. */
   readonly #attached = new Set<string>()
@@ -285,7 +293,7 @@ export class Job {
     const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
     using openPaths = this.#openPaths()
     const source = openPaths.directory('volume', hostDir)
-    const args = [source, root, path, this.#hostPaths(), this.record.uid]
+    const args = [source, root, withoutWorkLink(path, this.#localMounts), this.#hostPaths(), this.record.uid]
     await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, ...args)
   }
 
@@ -306,6 +314,7 @@ export class Job {
     await this.#attachOnce(JOB_HOME, async ({ init }) => {
       const args = [root, project, home, this.#hostPaths(), this.record.uid]
       await this.#host.attacher.call('attach_local_paths', init, ...args)
+      this.#localMounts = mounts
       if (home !== '') changeUser(this.names, this.record.uid, home, login)
     })
   }

@@ -206,7 +206,7 @@ def new_folder_in(parent):
 def receive(path, name):
     named = place(path)
     is_folder = os.path.isdir(named)
-    parent, name = (os.path.abspath(named), name) if is_folder else os.path.split(os.path.abspath(named))
+    parent, name = (os.path.realpath(named), name) if is_folder else os.path.split(os.path.abspath(named))
     target = os.path.normpath(os.path.join(parent, name))
     # A connection that is lost ends the session with SIGHUP.
     for number in (signal.SIGHUP, signal.SIGTERM):

@@ -17,7 +17,7 @@ ROOT, LAYER = "/image", "/image-changes"
 
 # What Swarm itself puts into the layer.
 _OWN = frozenset(
-    [f"/etc/{name}" for name in ("passwd", "group", "hosts", "hostname", "resolv.conf")] + ["/usr/bin/nvidia-smi"]
+    [f"/etc/{name}" for name in ("passwd", "group", "hosts", "hostname", "resolv.conf")] + ["/usr/bin/nvidia-smi", "/work"]
 )
 # See `node/lease/image/startup-files.ts`.
 _STARTUP_FILE = "zz-swarm.pth"

@@ -11,14 +11,14 @@ from _swarm_files import prepared, volumes
 from _swarm_files.aliases import is_within
 from _swarm_files.changes import SENT
 from _swarm_lead import ADDRESS_FILE
-from _swarm_root import PROJECT, ROOT, WORK
+from _swarm_root import PROJECT, ROOT, WORK, without_work_link
 
 _DATA = f"{ROOT}/data"
 _shared_points = functools.cache(volumes.shared_points)
 
 
 def is_shared(path: str) -> bool:
-    return any(is_within(path, folder) for folder in _shared_points())
+    return any(is_within(without_work_link(path), folder) for folder in _shared_points())
 
 
 def is_common(path: str) -> bool:
@@ -52,7 +52,7 @@ def is_unchanged_upload(path: str) -> bool:
 
 
 def _in_work(path: str) -> str:
-    return WORK + path[len(PROJECT) :] if is_within(path, PROJECT) else path
+    return WORK + path[len(PROJECT) :] if is_within(path, PROJECT) else without_work_link(path)
 
 
 def warn_once(topic: str, text: str) -> None:

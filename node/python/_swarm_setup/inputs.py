@@ -10,7 +10,7 @@ import stat
 from collections.abc import Iterator
 
 from _swarm_files.changes import SENT
-from _swarm_root import ROOT, WORK
+from _swarm_root import ROOT
 from _swarm_setup.state import Mark
 
 # Builds search for such files, and nothing reports a search that found none. So a new one needs a new build.
@@ -28,7 +28,7 @@ def matches(pattern: str, subdir: str) -> list[str]:
 def digest(script: str, inputs: list[str], marks: dict[str, Mark], subdir: str = "") -> str:
     if inputs:
         words = re.findall(r"[\w./+-]+", script)
-        named = [os.path.normpath(f"{SENT}/{word.removeprefix(WORK + '/')}") for word in words]
+        named = [os.path.normpath(f"{SENT}/{word.removeprefix(ROOT + '/work/')}") for word in words]
         named += [os.path.normpath(f"{SENT}/{subdir}/{word}") for word in words if subdir]
         tops = [path for pattern in inputs for path in matches(pattern, subdir)] + list(filter(os.path.isfile, named))
     else:

@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
 
 from _swarm_files import prepared
-from _swarm_root import WORK
+from _swarm_root import ROOT, WORK
 from _swarm_setup import inputs, snapshot, state
 from _swarm_setup.reads import ReadWatcher
 
@@ -27,7 +27,7 @@ def main() -> None:
     subdir = setup.get("subdir", "")
     missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern, subdir)]
     # The files that the script names are inputs too, by either of their paths.
-    script = setup["script"].replace(local_paths.get("project", WORK) + "/", WORK + "/")
+    script = setup["script"].replace(local_paths.get("project", WORK) + "/", f"{ROOT}/work/")
     is_build = setup.get("isBuild", False)
     digest = inputs.build_digest(before, subdir) if is_build else inputs.digest(script, setup["inputs"], before, subdir)
     folders = (path for path, mark in before.items() if path.startswith(f"{WORK}/") and stat.S_ISDIR(mark[0]))

@@ -190,7 +190,11 @@ class DashboardSkipped(BaseException):
 
 def has_work():
     """Whether the job's files are here. Until then the folder has the sticky bit, see `privileged/sandbox/work-folder.ts`."""
-    return not os.stat(f"{ROOT}/work").st_mode & stat.S_ISVTX
+    try:
+        return not os.stat(f"{ROOT}/work").st_mode & stat.S_ISVTX
+    except FileNotFoundError:
+        # The node is just replacing the folder by a link.
+        return False
 
 
 def raylet_argument(arg, delay, defers_env_agent):

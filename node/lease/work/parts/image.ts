@@ -10,6 +10,7 @@ import { omitUndefined } from '../../../core/given.ts'
 import { fileContentKey } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
+import { type LocalMounts, withoutWorkLink } from '../../../machine/privileged/mounts/local-paths.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { CALL_FOLDER, pythonShimEntrypoint, isWrapper } from '../../image/calls.ts'
 import { compatFolder } from '../../image/cuda-compat.ts'
@@ -42,8 +43,8 @@ export interface LeaseImageOptions
   gpuCount: number
   /** Resolves once the folders of the job's datasets exist. */
   dataReady?: () => Promise<void>
-  /** Resolves with the user's home directory, if the job runs in place. */
-  localHome?: () => Promise<string | undefined>
+  /** Resolves with the user's paths, if the job has them. */
+  localMounts?: () => Promise<LocalMounts | undefined>
   /** Called with a line for the program's log. */
   onNote?: (line: string) => void
 }
@@ -114,7 +115,8 @@ export class LeaseImage {
         withProgress(this.#reportProgress, () => this.#fetchImage(layers, requestedImage))
       ))
     const layerDirs = stored.layers.map((key) => join(layers.folder, key)).toReversed()
-    const localHome = await this.#options.localHome?.()
+    const localMounts = await this.#options.localMounts?.()
+    const localHome = localMounts?.home
     const { settings: imageSettings, files } = readSettings(stored.config, layerDirs, localHome)
     if (gpuCount > 0) rejectMuslImage(layerDirs)
     const { isPerNode, members = [] } = info() ?? {}
@@ -131,10 +133,11 @@ export class LeaseImage {
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
     const {
       settings: layoutSettings,
-      workdir,
+      workdir: imageWorkdir,
       hidden,
       ...mounts
     } = planImageLayout({ ...imageSettings, ...omitUndefined({ cudaCompat }) }, layerDirs, job)
+    const workdir = withoutWorkLink(imageWorkdir, localMounts)
     hidden.push(...(await shadowedFileWarnings(layerDirs, mounts.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
     // The image has its own `/data`, so each dataset is mounted separately and its directory must exist first.

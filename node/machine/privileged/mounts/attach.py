@@ -15,6 +15,7 @@ Without root, each request runs in the sandbox's user namespace. Its only user o
 ids are mapped, and read-only mounts keep the job from changing what would be root's.
 """
 
+import contextlib
 import ctypes
 import errno
 import json
@@ -32,6 +33,7 @@ CLOSE_ON_EXEC, SET_FLAG, SET_STRING, CREATE = 1, 0, 1, 6
 READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS, NO_LINKS = 1, 2, 4, 0x100000, 0x200000
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PRIVATE, SHARED = 1 << 18, 1 << 20
+UNMOUNT_LAZILY, UNMOUNT_NO_FOLLOW = 2, 8
 END_WITH_PARENT, SET_SECUREBITS, KEEP_CAPABILITIES = 1, 28, 4
 # For requests that wait for a process of the job, which must not hold up those of other jobs.
 DEADLINES_S = {"attach_shared": 20}
@@ -198,6 +200,10 @@ def make_image(folder, store, layers, uid, places, files):
         os.makedirs("root" + (path if is_folder else os.path.dirname(path)), 0o755, exist_ok=True)
         if not is_folder:
             open("root" + path, "a").close()
+    # `replace_work_by_link` can remove this mount point only if the image's files are not in it. Few images have any there,
+    # so a disk without such attributes must not fail the others.
+    with contextlib.suppress(OSError):
+        os.setxattr("root/work", "user.overlay.opaque", b"y")
     for path, text in files.items():
         os.makedirs("root" + os.path.dirname(path), 0o755, exist_ok=True)
         with open("root" + path, "w", encoding="latin1") as file:
@@ -414,12 +420,12 @@ def attach_volume(sandbox, source, root, path, host_paths, uid):
 
 
 def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_paths: list, uid: int) -> None:
-    """Shows /work at `project` too, and the job's home directory at `home`, unless that is empty."""
+    """Shows the job's files at `project`. A job that runs in place also has its home directory at `home`, which is else empty."""
     os.umask(0o022)
     if any(is_within(path, folder) for path in (project, home) for folder in host_paths):
         raise ValueError("bad mount point: the provider's Python is at that path")
     move_into(sandbox, {})
-    if root == "/" and os.path.islink("/var/tmp") and any(is_within(path, "/var/tmp") for path in (project, home)):
+    if os.path.islink("/var/tmp") and any(is_within(path, "/var/tmp") for path in (project, home)):
         bind_var_tmp()
     if project.startswith("/work/"):
         if root != "/":
@@ -429,14 +435,35 @@ def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_p
     attach_home(root, home, host_paths, uid)
     if project == "/work":
         return
-    place = make_mount_point(root, project, uid, is_closed=True)
-    may_hide_image = home and root != "/"
-    if not may_hide_image and os.listdir(place):
-        raise ValueError("bad mount point: the provider has other files at the path of the project")
+    if home:
+        replace_work_by_link("/", project, make_empty_mount_point("/", project, uid))
+        if root != "/":
+            # In place, the user's files may hide those of an image.
+            replace_work_by_link(root, project, make_mount_point(root, project, uid, is_closed=True))
+        return
+    place = make_empty_mount_point(root, project, uid)
     work = open_below(root, "/work")
     # Makes the two mounts peers, so that both get the volumes and shared directories that are mounted later.
     set_attributes(work, b"", AT_EMPTY_PATH, propagation=SHARED)
     move_mount(clone_opened(work, AT_RECURSIVE), place)
+
+
+def make_empty_mount_point(root: str, project: str, uid: int) -> int:
+    place = make_mount_point(root, project, uid, is_closed=True)
+    if os.listdir(place):
+        raise ValueError("bad mount point: the provider has other files at the path of the project")
+    return place
+
+
+def replace_work_by_link(root: str, project: str, place: int) -> None:
+    """Moves the job's files to the open folder `project`. Linux refuses renames and hard links between two mounts of them."""
+    move_mount(open_below(root, "/work"), place)
+    # The mount may have covered others.
+    while libc.umount2(os.fsencode(os.path.join(root, "work")), UNMOUNT_LAZILY | UNMOUNT_NO_FOLLOW) == 0:
+        pass
+    top = writable(os.open(root, os.O_PATH | os.O_NOFOLLOW | os.O_CLOEXEC))
+    os.rmdir("work", dir_fd=top)
+    os.symlink(project, "work", dir_fd=top)
 
 
 def attach_home(root: str, home: str, host_paths: list, uid: int) -> None:

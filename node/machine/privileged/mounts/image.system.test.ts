@@ -55,6 +55,23 @@ real(`${NEEDS} programs have the root folder of the image, and change it only fo
   t.regex((await sandboxes.sh(name, 'ls /usr/bin/env; ls /image/etc')).output, /^\/usr\/bin\/env\n/)
 })
 
+for (const belowWork of [[], ['/work']])
+  real(`${NEEDS} in place, /work is the project's mount, over ${belowWork.length} folders of the image`, async (t) => {
+    const store = newStore((own) => {
+      copyPrograms(own, '/bin/ln')
+      mkdirSync(join(own, 'work'))
+      writeFileSync(join(own, 'work/own'), '')
+    })
+    const { name } = await sandboxes.create()
+    await privileged.attachImage(name, { store, layers: ['system', UPPER], files: {}, belowWork })
+    await privileged.attachLocalPaths(name, { project: '/home/ann/project', home: '/home/ann' })
+    const script = 'pwd -P; echo a > a; ln /work/a b; ln b /work/c; ls'
+    const { output } = await sandboxes.sh(name, script, { inImage: true, cwd: '/work' })
+    const names = `a\nb\nc\n${belowWork.length > 0 ? 'own\n' : ''}train.py\n`
+    t.is(output, `/home/ann/project\n${names}`)
+    t.is((await sandboxes.sh(name, 'ls /work/')).output, names)
+  })
+
 real(`${NEEDS} nothing of an image runs as root, whatever the job does to its libraries`, async (t) => {
   const store = newStore()
   const { name } = await sandboxes.create()

@@ -39,6 +39,20 @@ real(
   }
 )
 
+real(`${NEEDS} in place, renames and hard links work between /work and the project's path`, async (t) => {
+  const { name } = await sandboxes.create()
+  await privileged.attachLocalPaths(name, { project: '/home/ann/project', home: '/home/ann' })
+  await privileged.attachVolume(name, sandboxes.newFolder(), '/work/cache')
+  // `mv` would copy after EXDEV, which changes the inode.
+  const { output } = await sandboxes.sh(
+    name,
+    `cd /home/ann/project; pwd -P; echo a > a; inode=$(stat -c %i a)
+    mv /work/a b; mv b /work/c; ln /work/c d; ln d /work/e; find /work/ -inum $inode | sort
+    echo cached > /work/cache/f; ln /work/cache/f cache/g; cat cache/g; ls /changes`
+  )
+  t.is(output, '/home/ann/project\n/work/c\n/work/d\n/work/e\ncached\nc\ncache\nd\ne\n')
+})
+
 for (const tmp of ['/tmp', '/var/tmp'])
   real(`${NEEDS} a project can lie in ${tmp}, and a program can still write beside it`, async (t) => {
     const { name } = await sandboxes.create()

@@ -37,13 +37,19 @@ export function localMountsProblem({ project, home }: LocalMounts): string | und
   if (home === undefined) return isWithin(project, WORK) ? inUse('project', project, WORK) : undefined
   if (isWithin(home, project))
     return `the project ${project} ${home === project ? 'is' : 'contains'} the home directory`
-  const isInTheWay = home === WORK || (isWithin(home, WORK) && workPathOf({ project, home }) === WORK)
+  const isInTheWay = home === WORK || (isWithin(home, WORK) && !project.startsWith(`${WORK}/`))
   return pathProblem('home directory', home) ?? (isInTheWay ? inUse('home directory', home, WORK) : undefined)
 }
 
-/** Where the sandbox has the upload. A project below `/work` takes that directory over, so it is only at its own path. */
+/** The real path of the upload in the sandbox. In place, `/work` is a link to it, or else a directory above it. */
 export function workPathOf(mounts: LocalMounts | undefined): string {
-  return mounts !== undefined && isWithin(mounts.project, WORK) ? mounts.project : WORK
+  return mounts?.home === undefined ? WORK : mounts.project
+}
+
+/** Resolves the link at `/work`, if a sandbox with these mounts has one. */
+export function withoutWorkLink(path: string, mounts: LocalMounts | undefined): string {
+  const work = workPathOf(mounts)
+  return isWithin(path, WORK) && !isWithin(work, WORK) ? work + path.slice(WORK.length) : path
 }
 
 function inUse(label: string, path: string, tree: string): string {
