@@ -97,7 +97,9 @@ def status(use: bool) -> dict[str, Any]:
         state.touch(state.USED)
     shells = [int(name[len(state.SHELL) :]) for name in os.listdir(state.FOLDER) if name.startswith(state.SHELL)]
     programs = [line[:200] for line in activity.programs().values()]
-    return {"work": WORK, "isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
+    # Users get the same short path for every project, if it leads there.
+    work = "/work" if _swarm_root.without_work_link("/work") == WORK else WORK
+    return {"work": work, "isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
 
 
 def read(path: str, offset: int, count: int) -> str:
