@@ -1,4 +1,7 @@
-/** Each feature gives the same result in process sandboxes, with and without another uid, as in the full sandbox. */
+/**
+ * Each feature gives the same result in process sandboxes as in the full sandbox. Jobs have their own uid on `box`, and
+ * the owner's on `lab`. A feature runs on both if that matters to it, and on `full` if no other file checks it there.
+ */
 import { spawn } from 'node:child_process'
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +18,6 @@ import { output, run } from './command.ts'
 import type { TestMachine } from './machine.ts'
 import { Site, missingSitePrerequisites } from './site.ts'
 
-const PROVIDERS = ['full', 'box', 'lab']
 const PLAIN = ['--ray', 'none', '--memory', '700MB']
 const servers: Running[] = []
 let site: Site | undefined
@@ -94,9 +96,9 @@ type Project = Awaited<ReturnType<typeof projectOf>>
 
 function feature(
   title: string,
+  places: string[],
   files: Record<string, string>,
-  check: (t: ExecutionContext, project: Project) => Promise<void>,
-  places = PROVIDERS
+  check: (t: ExecutionContext, project: Project) => Promise<void>
 ): void {
   for (const only of places)
     test(`${NEEDS} ${title} on ${only}`, async (t) => {
@@ -108,6 +110,7 @@ function feature(
 
 feature(
   'requirements, sources, the project, setup and results',
+  ['full', 'box', 'lab'],
   {
     'requirements.txt': 'tiny\n./part\n',
     'same.out': 'uploaded',
@@ -128,6 +131,7 @@ cat setup.out $TMPDIR/left > read.out`
 
 feature(
   'datasets, models, scalars and mpirun',
+  ['box'],
   {
     'set/a': 'data',
     'main.py': `import os, subprocess, tensorboardX
@@ -150,6 +154,7 @@ print(open(data + "/set/a").read(), os.path.getsize(data + "/model/model.safeten
 
 feature(
   'exec, ssh, copy, ports and a breakpoint',
+  ['box', 'lab'],
   {
     note: 'hello',
     'main.py': `import http.server as h, threading
@@ -177,7 +182,7 @@ print("x is", x)`
   }
 )
 
-feature('a service', { health: 'ok', note: 'served' }, async (t, { name, only, swarm }) => {
+feature('a service', ['lab'], { health: 'ok', note: 'served' }, async (t, { name, only, swarm }) => {
   t.teardown(() => desk.swarm('serve', 'stop', name))
   await swarm('serve', '--name', name, '--only', only, ...PLAIN, '--', 'python', '-m', 'http.server', '8000')
   const { address, key } = JSON.parse(await swarm('serve', 'list', '--json')) as { address: string; key: string }
@@ -187,6 +192,7 @@ feature('a service', { health: 'ok', note: 'served' }, async (t, { name, only, s
 
 feature(
   'a map and a call',
+  ['box'],
   {
     note: 'a',
     'call.py': `import pathlib, swarm, sys
@@ -207,6 +213,7 @@ print(read(path) == ("aa", path))`
 
 feature(
   'task files',
+  ['full', 'lab'],
   {
     note: 'read',
     'sky.yaml': 'workdir: .\nrun: cat ~/sky_workdir/note note\n',
@@ -218,36 +225,44 @@ feature(
   }
 )
 
-feature("a dev session that leaves the owner's programs alone", { note: 'old' }, async (t, { name, only, swarm }) => {
-  const owners = start(lab.command(['sleep', '600']))
-  t.teardown(() => owners.child.kill())
-  await swarm(
-    'dev',
-    '-y',
-    '--name',
-    name,
-    '--only',
-    only,
-    '--',
-    'sh',
-    '-c',
-    'setsid sleep 599 > /dev/null 2>&1 & sleep 1'
-  )
-  await desk.write({ [`${name}/note`]: 'new' })
-  const [text, work] = (await swarm('dev', '--name', name, '--', 'sh', '-c', 'echo $(cat note) $PWD')).trim().split(' ')
-  t.is(text, 'new')
-  const status = JSON.parse(await swarm('dev', 'status', '--name', name, '--json')) as {
-    programs: string[]
-    vscode: string
+feature(
+  "a dev session that leaves the owner's programs alone",
+  ['full', 'box', 'lab'],
+  { note: 'old' },
+  async (t, { name, only, swarm }) => {
+    const owners = start(lab.command(['sleep', '600']))
+    t.teardown(() => owners.child.kill())
+    await swarm(
+      'dev',
+      '-y',
+      '--name',
+      name,
+      '--only',
+      only,
+      '--',
+      'sh',
+      '-c',
+      'setsid sleep 599 > /dev/null 2>&1 & sleep 1'
+    )
+    await desk.write({ [`${name}/note`]: 'new' })
+    const [text, work] = (await swarm('dev', '--name', name, '--', 'sh', '-c', 'echo $(cat note) $PWD'))
+      .trim()
+      .split(' ')
+    t.is(text, 'new')
+    const status = JSON.parse(await swarm('dev', 'status', '--name', name, '--json')) as {
+      programs: string[]
+      vscode: string
+    }
+    t.deepEqual(status.programs, ['sleep 599'])
+    t.true(status.vscode.endsWith(` ${work}`))
+    await swarm('dev', 'stop', '--name', name)
+    t.is(owners.child.signalCode, null)
   }
-  t.deepEqual(status.programs, ['sleep 599'])
-  t.true(status.vscode.endsWith(` ${work}`))
-  await swarm('dev', 'stop', '--name', name)
-  t.is(owners.child.signalCode, null)
-})
+)
 
 feature(
   "a write below another sandbox's root fails or is returned",
+  ['full', 'box', 'lab'],
   {
     'main.sh': 'to=/var/tmp/swarm-0123456789/ray/output; mkdir -p $to && echo kept > $to/a.out'
   },
@@ -279,6 +294,7 @@ for node in ray.nodes(): ray.get(task.options(scheduling_strategy=On(node["NodeI
 for (const hasConda of [false, true])
   feature(
     `Ray ${hasConda ? 'with' : 'without'} conda`,
+    hasConda ? ['lab', 'full,lab'] : ['box', 'box,lab'],
     {
       ...ON_EACH_NODE,
       ...(hasConda && { 'environment.yml': 'channels: [conda-forge]\ndependencies: [python, pip]\n' })
@@ -291,23 +307,23 @@ for (const hasConda of [false, true])
         returned(),
         members.map(() => `task.out=1 2 70000000 ${hasConda ? 'True' : 'False'}`)
       )
-    },
-    [...PROVIDERS, 'box,lab', 'full,lab']
+    }
   )
 
 feature(
   'Ray on demand',
+  ['lab', 'box,lab', 'full,lab'],
   { 'main.py': TASKS_ON_ALL_NODES },
   async (t, { only, job }) => {
     const nodes = only.split(',').length
     const said = await job('--nodes', String(nodes), '--memory', '2GB', '--per-node', '--', 'python', 'main.py')
     t.regex(said, new RegExp(`started before: False\n.*nodes: ${nodes}$`, 'ms'))
-  },
-  ['lab', 'box,lab', 'full,lab']
+  }
 )
 
 feature(
   'a checkpoint moves with its job',
+  ['box,lab', 'full,lab'],
   {
     'main.sh': `[ ! -e step.out ] || exec cp latest resumed.out
 echo 1 > step.out; echo 2 > $SWARM_OUTPUT/model.out; ln -s $SWARM_OUTPUT/model.out latest; echo saved; exec sleep 200`
@@ -319,6 +335,5 @@ echo 1 > step.out; echo 2 > $SWARM_OUTPUT/model.out; ln -s $SWARM_OUTPUT/model.o
     await swarm('job', 'replace', '--now', name, /program runs on (\w+)/.exec(running.stderr)![1]!)
     t.like(await running.ended, { code: 0 })
     t.deepEqual(returned(), ['model.out=2', 'resumed.out=2', 'step.out=1'])
-  },
-  ['box,lab', 'full,lab']
+  }
 )
