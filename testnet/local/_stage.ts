@@ -289,12 +289,14 @@ export class Stage {
 
   /**
    * Lists what an idle node has on this host. A provider that has just started still makes the network that its next job will
-   * take: a namespace, and a link that moves into it. A host that can make none ahead of time has no such network.
+   * take: a namespace, and a link that moves into it. Only the full sandbox has such a network.
    */
   async #idleInventory(node: NodePlan): Promise<string[]> {
+    const sandbox = (await this.testnet.status(node))?.provider.isolation?.sandbox
+    const makesNetwork = node.role === 'provider' && sandbox === 'full'
     let before: string[] = []
     const isWhole = (lines: string[]): boolean =>
-      node.role !== 'provider' ||
+      !makesNetwork ||
       (lines.some((line) => /^namespace .*READY$/.test(line)) && !lines.some((line) => /^link .*READY$/.test(line)))
     return await until(
       `${node.name} to be idle`,
