@@ -5,10 +5,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import ava from 'ava'
 import { WAITING } from '../local/_programs.ts'
-import { TIMEOUT_MS } from '../local/_running.ts'
+import { type CommandResult, type Running, TIMEOUT_MS } from '../local/_running.ts'
 import { NEEDS, Stage, test } from '../local/_stage.ts'
-import type { TestnetOptions } from '../local/plan.ts'
+import type { NodePlan, TestnetOptions } from '../local/plan.ts'
 import { until } from '../local/process.ts'
 
 /** The default outlasts Ray's usual health checks, and a relay's wait for a member. */
@@ -76,10 +77,11 @@ repeat(actor, task)
 assert [node['Alive'] for node in ray.nodes()] == [True, True]
 `
 
-interface Row extends Pick<TestnetOptions, 'sandbox' | 'homes' | 'env'> {
+interface Row {
   title: string
   program: string
   offline: 'lead' | 'member'
+  network?: Pick<TestnetOptions, 'sandbox' | 'homes' | 'env'>
 }
 
 const ROWS: Row[] = [
@@ -88,58 +90,105 @@ const ROWS: Row[] = [
     title: 'ranks over relayed WireGuard',
     program: RANKS,
     offline: 'member',
-    homes: { nat: 'hard', meetingPoints: 1 }
+    network: { homes: { nat: 'hard', meetingPoints: 1 } }
   },
-  { title: 'ranks over direct streams', program: RANKS, offline: 'member', env: () => ({ SWARM_MESH: 'streams' }) },
+  {
+    title: 'ranks over direct streams',
+    program: RANKS,
+    offline: 'member',
+    network: { env: () => ({ SWARM_MESH: 'streams' }) }
+  },
   {
     title: 'Ray over relayed streams',
     program: RAY,
     offline: 'lead',
-    sandbox: 'process',
-    homes: { nat: 'blocked', meetingPoints: 1 }
+    network: { sandbox: 'process', homes: { nat: 'blocked', meetingPoints: 1 } }
   }
 ]
 
-for (const { title, program, offline, ...network } of ROWS) {
+interface Run {
+  stage: Stage
+  command: Running
+  job: string
+  /** The member that goes offline, or is killed. */
+  node: NodePlan
+}
+
+interface EndedRun extends Run {
+  result: CommandResult
+  msAfterOutage: number
+}
+
+const stages: Stage[] = []
+const endedRuns = new Map<Row, Promise<EndedRun>>()
+
+// Each network starts during the outages of the earlier ones. An error fails only the test of its row.
+ava.before(async (t) => {
+  if (NEEDS.includes(':')) return
+  t.timeout(2 * ROWS.length * TIMEOUT_MS)
+  for (const row of ROWS) {
+    const started = startNetwork(row).then((stage) => startJob(stage, row, row.program))
+    const ended = started.then((run) => rideOutOutage(row, run))
+    endedRuns.set(row, ended)
+    ended.catch(() => {})
+    await started.catch(() => {})
+  }
+})
+ava.after.always(async () => {
+  await Promise.all(stages.map((stage) => stage.down()))
+})
+
+async function startNetwork({ network }: Row): Promise<Stage> {
+  const stage = await Stage.up({ providers: 2, requesters: 1, ...network })
+  stages.push(stage)
+  return stage
+}
+
+async function startJob(stage: Stage, { offline }: Row, program: string): Promise<Run> {
+  const flags = ['--nodes', '2', ...(program === RANKS ? ['--per-node'] : [])]
+  const command = stage.start(stage.requester, stage.program(program, flags, { ray: program === RAY }))
+  await command.waitFor('stdout', /\bready/)
+  const job = await command.job()
+  const { members } = await stage.view(stage.requester, job)
+  const member = members.find(({ roles }) => roles.includes('driver') === (offline === 'lead'))
+  return { stage, command, job, node: stage.byPeer(member?.peer) }
+}
+
+/** Takes the node offline for a while, and then lets the program finish. */
+async function rideOutOutage({ network }: Row, run: Run): Promise<EndedRun> {
+  const { stage, command, job, node } = run
+  const setOnline = (isOnline: boolean): Promise<void> =>
+    network?.homes ? stage.testnet.setHomeUplink(node, isOnline) : stage.testnet.setUplink([node], isOnline)
+  await setOnline(false)
+  await sleep(OUTAGE_MS)
+  await setOnline(true)
+  const onlineMs = performance.now()
+  const stop = async () =>
+    command.child.exitCode !== null ||
+    (await stage.swarm(stage.requester, 'job', 'exec', job, '--', 'touch', 'stop')).code === 0 ||
+    undefined
+  await until('the job to be reachable', stop, TIMEOUT_MS)
+  const result = await command.ended
+  return { ...run, result, msAfterOutage: performance.now() - onlineMs }
+}
+
+for (const row of ROWS) {
+  const { title, program, offline } = row
   test(`${NEEDS} ${title}: the job outlasts an outage of its ${offline}, but not a killed node`, async (t) => {
     t.timeout(OUTAGE_MS + 4 * TIMEOUT_MS)
-    const stage = await Stage.up({ providers: 2, requesters: 1, ...network })
+    const { stage, job, result, msAfterOutage } = await endedRuns.get(row)!
     t.teardown(() => stage.down())
-    const { requester, testnet } = stage
-    const start = async (text: string) => {
-      const flags = ['--nodes', '2', ...(text === RANKS ? ['--per-node'] : [])]
-      const run = stage.start(requester, stage.program(text, flags, { ray: text === RAY }))
-      await run.waitFor('stdout', /\bready/)
-      const job = await run.job()
-      const { members } = await stage.view(requester, job)
-      const member = members.find(({ roles }) => roles.includes('driver') === (offline === 'lead'))
-      return { run, job, node: stage.byPeer(member?.peer) }
-    }
-
-    const { run, job, node } = await start(program)
-    const setOnline = (isOnline: boolean): Promise<void> =>
-      network.homes ? testnet.setHomeUplink(node, isOnline) : testnet.setUplink([node], isOnline)
-    await setOnline(false)
-    await sleep(OUTAGE_MS)
-    await setOnline(true)
-    const onlineMs = performance.now()
-    const stop = async () =>
-      run.child.exitCode !== null ||
-      (await stage.swarm(requester, 'job', 'exec', job, '--', 'touch', 'stop')).code === 0 ||
-      undefined
-    await until('the job to be reachable', stop, TIMEOUT_MS)
-    const { code, stdout, stderr } = await run.ended
-    t.is(code, 0, stdout + stderr)
-    t.log(`the job ended ${Math.round((performance.now() - onlineMs) / 1000)} s after the outage`)
-    const log = readFileSync(join((await stage.view(requester, job)).output, 'log.txt'), 'utf8')
+    t.is(result.code, 0, result.stdout + result.stderr)
+    t.log(`the job ended ${Math.round(msAfterOutage / 1000)} s after the outage`)
+    const log = readFileSync(join((await stage.view(stage.requester, job)).output, 'log.txt'), 'utf8')
     t.is(log.match(/finished$/gm)?.length, program === RANKS ? 2 : 1, log)
     await stage.checkHistory(t)
 
     await stage.waitForProviders()
-    const next = await start(WAITING)
-    await testnet.kill(next.node)
+    const next = await startJob(stage, row, WAITING)
+    await stage.testnet.kill(next.node)
     // This wait is shorter than that for a silent member.
-    const { outcome } = await stage.waitForEnd(requester, next.job)
+    const { outcome } = await stage.waitForEnd(stage.requester, next.job)
     t.is(outcome?.cause, offline === 'lead' ? 'driver-lost' : 'provider-lost')
     t.log(outcome?.detail)
   })
