@@ -229,7 +229,7 @@ feature(
   "a dev session that leaves the owner's programs alone",
   ['full', 'box', 'lab'],
   { note: 'old' },
-  async (t, { name, only, swarm }) => {
+  async (t, { name, only, dir, swarm }) => {
     const owners = start(lab.command(['sleep', '600']))
     t.teardown(() => owners.child.kill())
     await swarm(
@@ -254,7 +254,8 @@ feature(
       vscode: string
     }
     t.deepEqual(status.programs, ['sleep 599'])
-    t.true(status.vscode.endsWith(` ${work}`))
+    // The full sandbox has the files at the project's own path too, and starts programs there.
+    t.deepEqual([work, status.vscode.split(' ').at(-1)], only === 'full' ? [dir, '/work'] : [work, work])
     await swarm('dev', 'stop', '--name', name)
     t.is(owners.child.signalCode, null)
   }
