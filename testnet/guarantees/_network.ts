@@ -16,7 +16,7 @@ import { Running } from '../local/_running.ts'
 import { makeIndex, type Package } from '../local/_wheels.ts'
 import { eventLines } from '../local/history.ts'
 import { output, run, type Variables } from '../rootless/command.ts'
-import { copyEnvironments } from '../rootless/home.ts'
+import { linkEnvironments } from '../rootless/home.ts'
 import type { TestMachine } from '../rootless/machine.ts'
 import { Site } from '../rootless/site.ts'
 import { openRanks, TUNING_PROGRAM_DIR, TuningLab } from '../tuning/lab.ts'
@@ -67,7 +67,7 @@ export class Network {
   async up(rows: readonly Placement[], packages?: readonly Package[]): Promise<void> {
     const site = this.#site
     const environments = join(site.shared, 'swarm/environments')
-    await copyEnvironments(environments, environments)
+    await linkEnvironments(environments)
     const hubPort = site.ports.take()
     if (rows.some(({ workload }) => workload === 'fine-tuning')) {
       await addTrainingPackages(environments)
@@ -228,8 +228,9 @@ export class Network {
       .toSorted((a, b) => a.submittedAt - b.submittedAt)
   }
 
-  async log(job: string): Promise<string> {
-    const response = await this.client().jobs[':job'].logs.$get({ param: { job }, query: { follow: 'false' } })
+  async log(job: string, lastLines?: number): Promise<string> {
+    const query = { follow: 'false' as const, ...(lastLines !== undefined && { tail: String(lastLines) }) }
+    const response = await this.client().jobs[':job'].logs.$get({ param: { job }, query })
     return await response.text()
   }
 }
