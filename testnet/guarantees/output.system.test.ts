@@ -10,20 +10,28 @@ import { Network, type Placement, providersOf } from './_network.ts'
 
 const MIB = 2 ** 20
 const TIMEOUT_MS = 600_000
-const FLOOD = 'echo first; (yes $(printf %01023d 0) || true) | head -c 300M; echo latest'
+/** Just more than a requester may store, so that every node has to drop a part of the log. */
+const FLOOD_MIB = 136
+const LONG_FLOOD_MIB = 300
 const GAP = /\[swarm: \d+ bytes of this log are missing after byte \d+\]\n/
 
 interface Row extends Placement {
   from: 'program' | 'setup script'
+  mib?: number
 }
+
+const flood = (mib = FLOOD_MIB): string =>
+  `echo first; (yes $(printf %01023d 0) || true) | head -c ${mib}M; echo latest`
 
 // Every workload's output is the log of a job, so the rows vary how that log is written.
 const ALL_ROWS: Row[] = [
-  ...SANDBOXES.map((sandbox): Row => ({ workload: 'job', sandbox, from: 'program' })),
+  { workload: 'job', sandbox: 'full', from: 'program', mib: LONG_FLOOD_MIB },
+  ...SANDBOXES.filter((name) => name !== 'full').map((sandbox): Row => ({ workload: 'job', sandbox, from: 'program' })),
   { workload: 'per-node', sandbox: 'full', from: 'program' },
   { workload: 'job', sandbox: 'userns', from: 'setup script' }
 ]
-const titleOf = ({ workload, sandbox, from }: Row): string => `${workload}, ${sandbox}: a ${from} prints 300 MiB`
+const titleOf = ({ workload, sandbox, from, mib = FLOOD_MIB }: Row): string =>
+  `${workload}, ${sandbox}: a ${from} prints ${mib} MiB`
 const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
 
 let network: Network
@@ -49,12 +57,12 @@ for (const [at, row] of ROWS.entries())
     mkdirSync(network.folderOf(name))
     const wait = 'until [ -e go ]; do echo waiting $((SWARM_NODE_RANK)); sleep 0.2; done; echo last'
     const isSetup = row.from === 'setup script'
-    const fields = { ray: 'none', ...(isSetup && { setup: FLOOD }) }
-    await network.start(row, { name, command: isSetup ? wait : `${FLOOD}; ${wait}`, fields })
+    const fields = { ray: 'none', ...(isSetup && { setup: flood(row.mib) }) }
+    await network.start(row, { name, command: isSetup ? wait : `${flood(row.mib)}; ${wait}`, fields })
     const { job } = await network.until(async () => (await network.jobs(name))[0])
     const ranks = [...providersOf(row).keys()]
     for (const rank of ranks)
-      await network.until(async () => (await network.log(job)).includes(`waiting ${rank}\n`) || undefined)
+      await network.until(async () => (await network.log(job, 100)).includes(`waiting ${rank}\n`) || undefined)
     await network.until(async () => {
       const largest = Math.max(...diskMib(providersOf(row)[0], '*/*/logs/*'))
       return (largest > 60 && largest < 80) || undefined
@@ -76,7 +84,7 @@ test(`${NEEDS} --quiet fails if a pipe has missed output`, async (t) => {
   // The pipe is not read until the job has ended.
   const reader = 'read; swarm job wait quiet >/dev/null 2>&1; tail -n 1'
   const script = `set -o pipefail; swarm run --quiet ${flags} -- "$0" | { ${reader}; }`
-  const { code, stdout, stderr } = await run(network.requester.command(['bash', '-c', script, FLOOD]))
+  const { code, stdout, stderr } = await run(network.requester.command(['bash', '-c', script, flood()]))
   t.is(stdout, 'latest\n')
   t.regex(stderr, /the output is incomplete/)
   t.not(code, 0)
