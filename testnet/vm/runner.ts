@@ -3,9 +3,10 @@
  * node) is reused until a scenario's `spoilsGuest` field requires a fresh guest.
  */
 import { join } from 'node:path'
+import { isOutdatedVersion } from '../../node/core/release.ts'
 import { type Suite, SUITES } from './build/base.ts'
 import { type Disk, diskWithPackage } from './build/disk.ts'
-import { packRelease } from './build/package.ts'
+import { packRelease, RELEASE } from './build/package.ts'
 import type { ImageScenario, Scenario, ScenarioContext } from './scenario.ts'
 import { printProgress } from './shell.ts'
 import { Site } from './site.ts'
@@ -50,7 +51,7 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
           if (isBroken && !fromRelease) throw new Error('the guest did not come up; see above')
           logs = join(run.logs, `${suite}-${name}`)
           site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs, run.isConfined)
-          await site.installService(run.isConfined, fromRelease)
+          await site.installService(run.isConfined, fromRelease && isOutdatedVersion(RELEASE.version))
           isUp = true
           start = performance.now()
         }

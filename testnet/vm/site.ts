@@ -53,7 +53,7 @@ export class Site {
     await this.#resources.disposeAsync()
   }
 
-  /** @param isOutdated the guest runs the last release, and so gets no job */
+  /** @param isOutdated the guest runs a release that gets no job from the host */
   async installService(shouldConfine: boolean, isOutdated = false): Promise<void> {
     printProgress('  sudo swarm service install')
     await this.guest.run(`printf %s ${shellWord(PIP_CONF)} > /etc/pip.conf`)

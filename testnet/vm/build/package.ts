@@ -6,7 +6,7 @@ import { printProgress, type Shell } from '../shell.ts'
 import { cachedBuild } from './cache.ts'
 
 /** The release from which the scenario `update` starts. */
-export const RELEASE = { version: '0.8.0', commit: '8a892270f' }
+export const RELEASE = { version: '0.9.0', commit: '91e840d97' }
 
 /**
  * The paths that make up the cache key. A guest runs nothing else, so changing the docs or a scenario does not rebuild

@@ -10,7 +10,7 @@ import { changePersistentState } from './restarts.ts'
 
 export const update: Scenario = {
   name: 'update',
-  shows: `a provider of ${RELEASE.version} is outdated; after \`swarm update\` it gets jobs, and keeps its identity, settings and bans`,
+  shows: `after \`swarm update\`, a provider of ${RELEASE.version} gets jobs, and keeps its identity, settings and bans`,
   fromRelease: true,
   spoilsGuest: 'always',
   async run(site, file) {
