@@ -1,14 +1,14 @@
 /** Opens data folders that nodes of earlier releases have left. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import { Level } from 'level'
 import { extract } from 'tar'
 import type { Clock } from '../core/clock.ts'
 import { type Config, loadConfig } from '../core/config/index.ts'
 import { swarmVersion } from '../core/installation.ts'
+import { relocate } from './_golden/_relocate.ts'
 import { createNode } from './create.ts'
 import type { SwarmNode } from './node.ts'
 
@@ -21,7 +21,8 @@ const START_AT = {
   '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41),
   '0.6.0': Date.UTC(2027, 0, 1, 9, 55, 9),
   '0.7.0': Date.UTC(2027, 0, 3, 12, 35, 36),
-  '0.8.0': Date.UTC(2027, 0, 4, 22, 28, 57)
+  '0.8.0': Date.UTC(2027, 0, 4, 22, 28, 57),
+  '0.9.0': Date.UTC(2027, 0, 9, 17, 20, 34)
 }
 export type Release = keyof typeof START_AT
 export const RELEASES = Object.keys(START_AT) as Release[]
@@ -33,7 +34,8 @@ const NETWORKS: Partial<Record<Release, string>> = {
   '0.5.0': 'lab',
   '0.6.0': 'lab',
   '0.7.0': 'lab',
-  '0.8.0': 'lab'
+  '0.8.0': 'lab',
+  '0.9.0': 'lab'
 }
 
 export const networkOf = (release: Release): string => NETWORKS[release] ?? 'lab'
@@ -41,7 +43,7 @@ export const networkOf = (release: Release): string => NETWORKS[release] ?? 'lab
 /** The project of the user who had these nodes. */
 const PROJECT = '/home/ann/project'
 /** The files that name the project's folder, which is in another place after unpacking. */
-const WITH_PROJECT_PATH: Record<Release, string[]> = {
+const WITH_PROJECT_PATH: Record<Exclude<Release, '0.9.0'>, string[]> = {
   '0.1.0': [],
   '0.2.0': ['requester/services/chat/service.json', 'requester/studies/rates/study.json'],
   '0.3.0': [
@@ -78,12 +80,24 @@ export async function moveProject(storeDir: string, project: string): Promise<vo
     if (value.includes(`"${PROJECT}`)) await store.put(key, value.replaceAll(PROJECT, project))
 }
 
+async function unpack(t: ExecutionContext, archive: string): Promise<string> {
+  const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-released-')))
+  t.teardown(() => rmSync(dir, { recursive: true, maxRetries: 20 }))
+  // A result has a link with an absolute target, and its large files repeat one line.
+  const options = { preservePaths: true, maxDecompressionRatio: 10_000 }
+  await extract({ file: join(import.meta.dirname, '_golden', archive), cwd: dir, ...options })
+  return dir
+}
+
+/** Unpacks the node and the projects of Bea, a user of 0.9.0. They lie apart from the lab's, because they are large. */
+export async function unpackResults(t: ExecutionContext): Promise<string> {
+  return await relocate(await unpack(t, 'results-0.9.0.tar.zst'))
+}
+
 /** Unpacks the data folders of a release, and returns the folder that they are in. */
 export async function unpackOld(t: ExecutionContext, release: Release): Promise<string> {
-  const dir = mkdtempSync(join(tmpdir(), 'swarm-released-'))
-  t.teardown(() => rmSync(dir, { recursive: true, maxRetries: 20 }))
-  const archive = `_golden/data-folders-${release}.tar.${release < '0.4.0' ? 'gz' : 'zst'}`
-  await extract({ file: fileURLToPath(new URL(archive, import.meta.url)), cwd: dir })
+  const dir = await unpack(t, `data-folders-${release}.tar.${release < '0.4.0' ? 'gz' : 'zst'}`)
+  if (release === '0.9.0') return await relocate(dir)
   const project = join(dir, 'project')
   if (release === '0.2.0') {
     mkdirSync(join(project, 'base'), { recursive: true })

@@ -1,7 +1,7 @@
 /** A backup of a stopped node can be of a data directory that this release has not migrated yet. */
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { initialPeer, type PeerState } from '../../../protocol/peer.ts'
+import { applyAllPeer, initialPeer, type PeerRecord, type PeerState } from '../../../protocol/peer.ts'
 import { openStore } from '../../core/store/store.ts'
 import { networkOf, type Release, RELEASES, unpackOld } from '../../jobs/_released.ts'
 import { migrateDirectory } from '../../jobs/migrations/_directories.ts'
@@ -11,8 +11,8 @@ async function migratedState(dir: string, release: Release): Promise<PeerState> 
   await migrateDirectory(dir, networkOf(release))
   const store = await openStore({ dir })
   try {
-    // A migration leaves no entry in the journal.
-    return (await store.recover({ initial: initialPeer, apply: (state) => state })).state
+    const apply = (state: PeerState, record: unknown): PeerState => applyAllPeer(state, [record as PeerRecord])
+    return (await store.recover({ initial: initialPeer, apply })).state
   } finally {
     await store.close()
   }

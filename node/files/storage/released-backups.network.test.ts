@@ -1,5 +1,5 @@
 /**
- * Restores the backups of jobs that ran on nodes of releases 0.7.0 and 0.8.0. `one-provider` is the requester's copy, and
+ * Restores the backups of jobs that ran on nodes of releases 0.7.0 to 0.9.0. `one-provider` is the requester's copy, and
  * `two-providers` is the lead's store. These tests know the saver only as a node starts it, so they hold for any saver.
  */
 import { spawn } from 'node:child_process'
@@ -28,7 +28,7 @@ import { type GangMember, JOB, openGang } from './_gang.ts'
 import { unpackBackup } from './backup-result.ts'
 import { StoreRegistry } from './store-registry.ts'
 
-const RELEASES = ['0.7.0', '0.8.0']
+const RELEASES = ['0.7.0', '0.8.0', '0.9.0']
 const PYTHON_FOLDER = fileURLToPath(new URL('../../python', import.meta.url))
 /** The program set the modification time of each checkpoint to this second, plus its step. */
 const STEP_0_AT_S = 1_790_000_000

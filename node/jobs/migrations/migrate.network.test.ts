@@ -9,11 +9,14 @@ import test from 'ava'
 import { Level } from 'level'
 import { decodeSnapshot } from '../../core/store/snapshot.ts'
 import { STORE_VERSION } from '../../core/store/version.ts'
-import { networkOf, RELEASES, unpackOld } from '../_released.ts'
+import { networkOf, type Release, RELEASES, unpackOld } from '../_released.ts'
 import { migrateDirectory } from './_directories.ts'
 
 const MAIN = join(import.meta.dirname, '_interrupted-main.ts')
 const TIMEOUT_MS = 240_000
+/** The data of a release needs a migration once the store's version has risen above its own. */
+const STORE_VERSIONS: Partial<Record<Release, number>> = { '0.9.0': 4 }
+const TO_MIGRATE = RELEASES.filter((release) => STORE_VERSIONS[release] !== STORE_VERSION)
 
 async function recordsIn(dataDir: string): Promise<Record<string, unknown>> {
   await using db = new Level<string, Buffer>(join(dataDir, 'store'), { valueEncoding: 'buffer' })
@@ -36,7 +39,7 @@ function dataDirsIn(dir: string): string[] {
   return globSync(['*/store', '*/deputies/*/home/node/store'], { cwd: dir }).map((store) => join(dir, dirname(store)))
 }
 
-for (const release of RELEASES) {
+for (const release of TO_MIGRATE) {
   test(`the data of ${release} loses no record, and kill -9 during its migration changes nothing`, async (t) => {
     t.timeout(TIMEOUT_MS)
     const network = networkOf(release)
