@@ -1,4 +1,4 @@
-/** The code of the last release, from the repository's history. It uses the packages of this version. */
+/** The code of earlier releases, from the repository's history. It uses the packages of this version. */
 import { spawnSync } from 'node:child_process'
 import { chmod, cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { build, type Plugin } from 'esbuild'
 import { execa } from 'execa'
 import { cached } from '../../node/lease/environment/_downloads.ts'
 
-const RELEASES = { '0.8.0': '8a892270f' }
+const RELEASES = { '0.8.0': '8a892270f', '0.9.0': '91e840d97' }
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
 export const missingCommits = Object.values(RELEASES).filter(

@@ -1,4 +1,7 @@
-/** A lab of real nodes of the last release is updated, one machine after the other. */
+/**
+ * A lab of real nodes is updated, one machine after the other. Nodes of the last release work with today's, and those of
+ * an outdated release wait.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,19 +16,21 @@ import { readText } from '../../node/machine/privileged/host/read.ts'
 import { DeputyLab, SMALL_JOB } from '../deputies/_lab.ts'
 import { NEEDS, test } from '../guarantees/_test.ts'
 import type { TestMachine } from '../rootless/machine.ts'
-import { missingCommits, unpackRelease } from './_releases.ts'
+import { missingCommits, type Release, unpackRelease } from './_releases.ts'
 
 const it = missingCommits.length === 0 ? test : ava.serial.skip
-const TITLE = `${NEEDS} [needs the commit of 0.8.0]`
+const TITLE = `${NEEDS} [needs git history]`
+const LAST = '0.9.0'
+const OUTDATED = '0.8.0'
 /** A program waits in this `sleep`, until the test ends that. */
 const GATE_SECONDS = String(1_000_000 + process.pid)
 
 class ReleasedLab extends DeputyLab {
   readonly #commands = mkdtempSync(join(tmpdir(), 'swarm-commands-'))
 
-  static async up(t: ExecutionContext, usesDeputy = true): Promise<ReleasedLab> {
+  static async up(t: ExecutionContext, release: Release, usesDeputy = true): Promise<ReleasedLab> {
     const lab = new ReleasedLab()
-    const released = [process.execPath, await unpackRelease(t, '0.8.0')]
+    const released = [process.execPath, await unpackRelease(t, release)]
     t.teardown(async () => {
       await lab.down()
       rmSync(lab.#commands, { recursive: true })
@@ -110,8 +115,66 @@ async function checkResults(t: ExecutionContext, lab: ReleasedLab): Promise<void
   t.is((await lab.job('on-provider')).attempt, 1, 'the restartable job was not repeated')
 }
 
-it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, async (t) => {
-  const lab = await ReleasedLab.up(t)
+it(`${TITLE} a laptop of ${LAST} collects its work from updated providers`, async (t) => {
+  const lab = await ReleasedLab.up(t, LAST)
+  const gpu = lab.machine('gpu')
+  await leaveWork(lab)
+  await lab.update(gpu)
+  await lab.update(lab.host)
+  await gpu.ok('provider', 'resume')
+  await lab.laptop.start()
+  t.like(await lab.laptop.json('status'), { version: `${LAST}-dev` })
+  await checkResults(t, lab)
+})
+
+it(`${TITLE} an updated laptop collects its work from providers of ${LAST}`, async (t) => {
+  const lab = await ReleasedLab.up(t, LAST)
+  const gpu = lab.machine('gpu')
+  await leaveWork(lab)
+  lab.install(lab.laptop)
+  await lab.laptop.start()
+  await gpu.ok('provider', 'resume')
+  t.like(await gpu.json('status'), { version: `${LAST}-dev` })
+  await checkResults(t, lab)
+})
+
+it(`${TITLE} workloads that ${LAST} queued finish after the update`, async (t) => {
+  const lab = await ReleasedLab.up(t, LAST, false)
+  const { laptop } = lab
+  const gpu = lab.machine('gpu')
+  const small = { ray: 'none', cpus: 0.1, memory: '700MB' }
+  const study = { name: 'rates', space: { rate: { type: 'log', min: 0.1, max: 1 } }, metric: 'loss', trials: 1 }
+  const steps = {
+    prepare: { command: 'sh prepare.sh', data: { books: './books' } },
+    count: { command: 'sh count.sh', data: { rows: 'job:prepare' } }
+  }
+  await laptop.write({
+    'books/a.txt': 'one two\n',
+    'books/b.txt': 'three four five\n',
+    'prepare.sh': 'cp $SWARM_DATA/books/b.txt rows.txt',
+    'count.sh': 'wc -w < $SWARM_DATA/rows/rows.txt > count.txt',
+    'trial.py': 'from swarm import trial\ntrial.report(1, loss=0.25)\n',
+    'study.yaml': JSON.stringify({ ...study, job: { command: 'python trial.py', ...small } }),
+    'steps.yaml': JSON.stringify({ name: 'steps', ...small, steps })
+  })
+  await gpu.ok('provider', 'pause', '--for=1h')
+  await laptop.ok('map', '-dy', '--name=words', '--cpus=0.1', '--memory=700MB', 'books/*.txt', '--', 'wc', '-w', '{}')
+  await laptop.ok('tune', '-dy', 'study.yaml')
+  await laptop.ok('run', '-dy', 'steps.yaml')
+  await lab.update(gpu)
+  await lab.update(laptop)
+  await gpu.ok('provider', 'resume')
+
+  const result = (path: string): string => readFileSync(join(laptop.place.project, 'swarm-results', path), 'utf8')
+  await laptop.ok('map', 'watch', 'words')
+  t.is(result('words/results.txt'), '2 books/a.txt\n3 books/b.txt\n')
+  await laptop.ok('pipeline', 'watch', 'steps')
+  t.is(result('steps/count/gpu/count.txt'), '3\n')
+  t.regex(await laptop.ok('tune', 'watch', 'rates'), /trial 0: loss 0\.25/)
+})
+
+it(`${TITLE} work waits for an outdated laptop that is updated last, and is then whole`, async (t) => {
+  const lab = await ReleasedLab.up(t, OUTDATED)
   const { laptop, host } = lab
   const gpu = lab.machine('gpu')
   await leaveWork(lab)
@@ -138,8 +201,8 @@ it(`${TITLE} work waits for a laptop that is updated last, and is then whole`, a
   await checkResults(t, lab)
 })
 
-it(`${TITLE} work waits for providers that are updated last, and is then whole`, async (t) => {
-  const lab = await ReleasedLab.up(t)
+it(`${TITLE} work waits for outdated providers that are updated last, and is then whole`, async (t) => {
+  const lab = await ReleasedLab.up(t, OUTDATED)
   const { laptop, host } = lab
   const gpu = lab.machine('gpu')
   await leaveWork(lab)
@@ -167,7 +230,7 @@ for (const order of [
   it(`${TITLE} a payment channel goes on if ${order[0]} is updated first`, async (t) => {
     const anvil = await startAnvil()
     t.teardown(anvil.close)
-    const lab = await ReleasedLab.up(t, false)
+    const lab = await ReleasedLab.up(t, LAST, false)
     const { laptop } = lab
     const gpu = lab.machine('gpu')
     const payout = checksummed(addressOf(newKey()))
