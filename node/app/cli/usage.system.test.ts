@@ -27,6 +27,14 @@ for (const [args, message] of WRONG) {
   })
 }
 
+test('a flag that names a default is not corrected to its opposite', async (t) => {
+  const place = makePlace(t)
+  const { code, stderr } = await swarm(['start', '--strict'], { cwd: place.workDir, env: place.env })
+  t.is(code, 2)
+  t.regex(stderr, /unknown option '--strict'.*leave it out/s)
+  t.notRegex(stderr, /--no-strict/)
+})
+
 test('a command ends without an error if nobody reads its output', async (t) => {
   const place = makePlace(t)
   const { code, stderr } = await swarm(['run', '--help'], { cwd: place.workDir, env: place.env, unread: true })

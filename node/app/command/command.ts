@@ -158,7 +158,7 @@ export async function execute(program: Command, argv: string[]): Promise<number>
  */
 async function otherSettingError(error: unknown, command: Command): Promise<UsageError | undefined> {
   if (!(error instanceof CommanderError) || pathOf(command) !== 'swarm provider set') return undefined
-  const name = /unknown option '--([a-z-]+)/.exec(error.message)?.[1]
+  const name = unknownFlagOf(error)
   const { CONFIG_KEYS, nameOf } = await import('../../core/config/index.ts')
   if (!CONFIG_KEYS.some((key) => nameOf(key) === name)) return undefined
   return new UsageError(
@@ -166,6 +166,11 @@ async function otherSettingError(error: unknown, command: Command): Promise<Usag
     `save it for the next start: swarm config set ${name} VALUE`,
     { cause: error }
   )
+}
+
+/** The name of the flag that commander has refused, without its dashes. */
+function unknownFlagOf(error: CommanderError): string | undefined {
+  return /unknown option '--([a-z-]+)/.exec(error.message)?.[1]
 }
 
 /** Converts a commander error into a UsageError. Other errors are returned unchanged. */
@@ -181,6 +186,10 @@ function toUsageError(error: unknown, command: Command, argv: string[]): unknown
   const wrongCommand =
     error.code === 'commander.excessArguments' ? wrongCommandError(pathOf(command), command.args) : undefined
   if (wrongCommand !== undefined) return wrongCommand
+  // Commander would suggest the opposite of what the user wants.
+  const unknown = unknownFlagOf(error)
+  if (unknown !== undefined && command.options.some(({ long }) => long === `--no-${unknown}`))
+    return new UsageError(`unknown option '--${unknown}'`, 'leave it out: that is the default', { cause: error })
   const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
   const flag = command.options.some(({ long }) => long === '--help-all') ? '--help-all' : '--help'
   const help = command.parent === null ? 'swarm help --all' : `${pathOf(command)} ${flag}`
