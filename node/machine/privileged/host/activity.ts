@@ -1,6 +1,7 @@
 /** Whether a job has a process group or an MPI world at one moment, and what it connects to, from `/proc`. */
 import { createReadStream } from 'node:fs'
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { basename } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 
 /** The job decides how much there is to read. */
@@ -13,6 +14,7 @@ const MAX_EXECUTABLES = 1024
 const GROUP_THREAD = /^(gloo_tcp_loop|pt_gloo_runloop|pt_nccl_)/
 /** The symbol in C and Fortran. A program that only loads the library, as some builds of torch do, starts no world. */
 const CALLS_MPI_INIT = /\0(MPI_Init(_thread)?|mpi_init(_thread)?(_f08)?_)\0/
+const MPI_LIBRARY = /\/libmpi(ch)?[-._][^/\n]*$/m
 /** The variables in which Open MPI and MPICH give the size of a world, and of its part on this machine. */
 const MPI_SIZES = [
   ['OMPI_COMM_WORLD_SIZE', 'OMPI_COMM_WORLD_LOCAL_SIZE'],
@@ -53,7 +55,10 @@ export class ActivityReader {
       if (size === undefined || localSize === undefined) continue
       return size === localSize && size !== '1' && hasHosts ? 'confined' : 'started'
     }
-    return (await hasGroupThread(pid)) || (await this.#callsMpiInit(`/proc/${pid}/exe`)) ? 'started' : undefined
+    if (await hasGroupThread(pid)) return 'started'
+    // Only the job's user can open an executable in a shared directory, and not even root.
+    const startsWorld = await this.#callsMpiInit(`/proc/${pid}/exe`).catch(() => isLinkedWithMpi(pid))
+    return startsWorld ? 'started' : undefined
   }
 
   async #callsMpiInit(executable: string): Promise<boolean> {
@@ -69,6 +74,12 @@ async function hasGroupThread(pid: number): Promise<boolean> {
   for (const thread of (await readdir(`/proc/${pid}/task`)).slice(0, MAX_THREADS))
     if (GROUP_THREAD.test(await readFile(`/proc/${pid}/task/${thread}/comm`, 'utf8').catch(() => ''))) return true
   return false
+}
+
+/** Python is left out: it may have loaded the library with torch, and it tells of its worlds itself. */
+async function isLinkedWithMpi(pid: number): Promise<boolean> {
+  if (basename(await readlink(`/proc/${pid}/exe`)).startsWith('python')) return false
+  return MPI_LIBRARY.test(await readStart(`/proc/${pid}/maps`))
 }
 
 async function readSockets(pid: number): Promise<JobActivity['sockets']> {
