@@ -44,7 +44,7 @@ async function openLab(t: ExecutionContext) {
   const dir = await unpackOld(t, '0.9.0')
   const engine = createServer(openAiEngine()('', {} as JobSubmission)).listen(0, '127.0.0.1')
   await once(engine, 'listening')
-  t.teardown(() => void engine.close().closeAllConnections())
+  t.teardown(() => engine.close().closeAllConnections())
   const started: Started[] = []
   const stage: Stage = {
     serverPort: (engine.address() as AddressInfo).port,
