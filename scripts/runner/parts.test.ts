@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import test from 'ava'
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
+import { DURATIONS } from './durations.ts'
 import { isQuick, partOf, PARTS } from './parts.ts'
-import { findTests } from './suite.ts'
+import { findTests, suiteOf } from './suite.ts'
 
 const files = findTests()
 
@@ -22,6 +23,14 @@ test('every listed path has tests, and is listed once', (t) => {
   t.deepEqual(
     paths.filter((path, at) => paths.indexOf(path) !== at || !files.some((file) => isWithin(file, path))),
     []
+  )
+})
+
+test('every system file has a recorded time', (t) => {
+  t.deepEqual(
+    Object.keys(DURATIONS),
+    files.filter((file) => suiteOf(file) === 'system'),
+    'record it with `npm test -- FILE --record`'
   )
 })
 
