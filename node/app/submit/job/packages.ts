@@ -22,7 +22,7 @@ import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
 import { declarationsOf } from './declarations.ts'
-import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
+import { type Extras, isCondaFile, PIXI_LOCK, requirementsFiles } from './extras.ts'
 import {
   requireLocalEnvironment,
   defaultEnvironment,
@@ -88,7 +88,10 @@ export async function withProject<T extends ProjectFields>(
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
   const { notInstalled } = wheelResult.project
   const project = { ...omitUndefined({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
-  const declared = spec.isRequired ? undefined : wheelDeclarations
+  // Only the wheels ignore pixi's files. A provider that falls back to them reports that itself.
+  const readByConda = spec.lock === undefined ? [] : ['pixi.toml', PIXI_LOCK].map(unreadDifference)
+  const remaining = wheelDeclarations?.known?.filter((difference) => !readByConda.includes(difference))
+  const declared = spec.isRequired ? undefined : wheelDeclarations && { ...wheelDeclarations, known: remaining }
   // Aliases would lead to the venv, which lacks conda's packages.
   const local = wheelResult.job.local && { changes: wheelResult.job.local.changes }
   return {
@@ -96,6 +99,10 @@ export async function withProject<T extends ProjectFields>(
     project,
     notes: [...notes, ...notesOf(project)]
   }
+}
+
+function unreadDifference(file: string): string {
+  return `${file} was not read`
 }
 
 /** Like `withProject`, for pip packages (wheels) only. */
@@ -163,7 +170,7 @@ async function withWheels<T extends ProjectFields>(
     env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
-  const unread = unused?.why === UNSUPPORTED_FILE_REASON ? [`${unused.from} was not read`] : []
+  const unread = unused?.why === UNSUPPORTED_FILE_REASON ? [unreadDifference(unused.from)] : []
   const differences = (project.changes ?? []).map(plain)
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
   // A lock file can rule out the oldest allowed Python versions, or all of them.
