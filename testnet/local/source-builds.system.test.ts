@@ -116,10 +116,10 @@ function lockedProject(sources: string[], imports: string): string {
   return dir
 }
 
-async function runLocked(dir: string, requester = stage.requester) {
+async function runLocked(dir: string, requester = stage.requester, ...more: string[]) {
   const provider = stage.providers[0]!
   const before = stage.history(provider).length
-  const flags = ['--cpus', '1', '--memory', '1GB', '--wait', '1m', '-C', dir, '--output', stage.output()]
+  const flags = ['--cpus', '1', '--memory', '1GB', '--wait', '1m', '-C', dir, '--output', stage.output(), ...more]
   const { code, stdout, stderr } = await stage.swarm(requester, 'run', ...flags, '--', 'python', 'main.py')
   const events = stage.history(provider).slice(before)
   const steps = events.flatMap(
@@ -141,12 +141,15 @@ it(`${NEEDS} the scripts of a locked project share its packages and builds, and 
   t.deepEqual([stranger.built, stranger.steps], ['indexed', []])
 })
 
-it(`${NEEDS} a locked package that cannot be built fails only the scripts that need it`, async (t) => {
+it(`${NEEDS} a locked package that cannot be built stops a strict job, and else only scripts that need it`, async (t) => {
   const sources = ['indexed', 'broken']
-  const without = await runLocked(lockedProject(sources, 'indexed, plain'))
+  const strict = await runLocked(lockedProject(sources, 'indexed, plain'))
+  t.is(strict.code, 122, strict.said)
+  t.regex(strict.said, /no broken/)
+  const without = await runLocked(lockedProject(sources, 'indexed, plain'), stage.requester, '--no-strict')
   t.is(without.code, 0, without.said)
   t.regex(without.said, /no broken/)
-  const needing = await runLocked(lockedProject(sources, 'broken'))
+  const needing = await runLocked(lockedProject(sources, 'broken'), stage.requester, '--no-strict')
   t.not(needing.code, 0)
   t.regex(needing.said, /broken[^]*no compiler/)
 })
