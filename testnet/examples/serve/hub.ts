@@ -55,7 +55,8 @@ export async function pythonWith(
 export async function fetchModel(model: string, folder: string): Promise<void> {
   const { executable, env } = await pythonWithModels()
   await promisify(execFile)(executable, [siblingPath('from_hub.py'), model, folder], {
-    env: { ...process.env, ...env }
+    // The hub's client overflows on a timeout of weeks, which some package caches ask for.
+    env: { ...process.env, ...env, HF_HUB_ETAG_TIMEOUT: '1200' }
   })
 }
 
