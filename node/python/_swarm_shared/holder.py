@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import fcntl
 import itertools
@@ -59,7 +60,7 @@ class Holder:
     """Callers number their handles. They name a file that is not open by its path and its inode."""
 
     def __init__(self, network: Network, roots: Roots) -> None:
-        self._own, self._roots = network.own, roots
+        self._network, self._own, self._roots = network, network.own, roots
         self._files: dict[int, _File] = {}
         self._handles: dict[tuple[int, int], _Handle] = {}
         # By inode, for the files that only this member has.
@@ -140,6 +141,7 @@ class Holder:
             written += os.pwrite(descriptor, content[written:], offset + written)
         if own:
             own.on_write(offset, data)
+            own.writes += is_mapped
 
     def allocate(self, caller: int, handle: int, offset: int, length: int) -> None:
         file, descriptor, _ = self._handle(caller, handle)
@@ -168,7 +170,20 @@ class Holder:
         self._unlocked.notify_all()
         # This lock conflicts with none. By it, a backup tells a lock file from one that is not written yet.
         fcntl.flock(self._handle(caller, handle).descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        if lock.kind != fcntl.F_UNLCK:
+            self._complete_mapped_writes(caller, file)
         return self.versions.get(file.inode, 0)
+
+    def _complete_mapped_writes(self, caller: int, file: _File) -> None:
+        """Pages arrive one by one, not in the order of their changes. SQLite's header must not arrive without its index."""
+        for (member, handle), opened in list(file.handles.items()):
+            pages = file.cached.get(member)
+            if member != caller and may_write_pages(opened.flags) and pages and pages.completed_writes < pages.writes:
+                writes = pages.writes
+                # The member may be lost, or may have closed this handle.
+                with contextlib.suppress(OSError):
+                    self._network.call(member, "write_back", handle).result()
+                    pages.completed_writes = max(pages.completed_writes, writes)
 
     def close(self, caller: int, handle: int) -> None:
         file, descriptor, _ = self._handle(caller, handle)

@@ -18,6 +18,8 @@ class CachedPages:
         self._is_cached = bytearray()
         # What the member has of each page that others have changed since.
         self._outdated: dict[int, bytes] = {}
+        # How many writes of mapped pages have come from the member, and how many had when it was last asked for the rest.
+        self.writes = self.completed_writes = 0
 
     def on_read(self, offset: int, length: int) -> None:
         pages = self._mark_cached(offset, length)

@@ -56,7 +56,7 @@ class OpenFiles:
         self.by_number: dict[int, OpenFile] = {}
         self._numbers = itertools.count(1)
         self._has_lost_writes = False
-        self._network.handlers["finish"] = self._finish
+        self._network.handlers.update(finish=self._finish, write_back=self._write_back)
 
     def open(self, node: Node, flags: int, invalidate: Invalidate) -> tuple[OpenFile, bool]:
         """Also returns whether the kernel's cache of the file is still right."""
@@ -122,6 +122,12 @@ class OpenFiles:
             file.invalidate(node.number, 0)
         self._finish_all_writes()
         return not self._has_lost_writes
+
+    def _write_back(self, caller: int, handle: int) -> None:
+        if handle not in self.by_number:
+            raise failure(errno.ESTALE)
+        file = self.by_number[handle]
+        file.invalidate(file.node.number, 0)
 
     def _finish_all_writes(self) -> None:
         for file in list(self.by_number.values()):

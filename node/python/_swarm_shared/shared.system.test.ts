@@ -148,6 +148,22 @@ print(json.dumps((members[0] / 'rows').read_bytes() == b'012' * 4000))
   t.deepEqual(printed, [true])
 })
 
+it(`${NEEDS} a lock shows no page of a mapped file without the pages that were changed before it`, async (t) => {
+  const printed = await withMembers(`
+Path('upload/index').write_bytes(b'.' * 5 * mmap.PAGESIZE)
+members = start(3)
+files = [open(member / 'index', 'r+b') for member in members]
+memories = [mmap.mmap(file.fileno(), 0) for file in files]
+for number, memory in enumerate(memories):
+    memory[-1] = memory[0] = ord(str(number))
+    # The kernel writes the first page back first, at any time.
+    memory.flush(0, mmap.PAGESIZE)
+    fcntl.lockf(files[number - 1], fcntl.LOCK_SH, 1)
+    print(json.dumps(chr(memories[number - 1][0]) + chr(memories[number - 1][-1])))
+`)
+  t.deepEqual(printed, ['00', '11', '22'])
+})
+
 it(`${NEEDS} a file that is replaced again and again is whole for every reader`, async (t) => {
   const printed = await withMembers(`
 members = start(3)
