@@ -52,22 +52,18 @@ const LOST_PROVIDER: Step = {
   }
 }
 
-/** A table of results per script, with the reasons why some do not run. */
+/** A table of results per script, with the reasons of those that failed. */
 function summary(results: readonly StepResult[]): string[] {
   const formatResult = (result: StepResult | undefined): string =>
     result === undefined ? '-' : result.reason === '' ? `${(result.ms / 1000).toFixed(1)} s` : 'fails'
   const find = (name: string): StepResult | undefined => results.find((each) => each.name === name)
-  const formatTwoProviderResult = (name: string): string =>
-    ONE_PROVIDER[name]?.onlyAlone === undefined
-      ? formatResult(find(name + TWO_PROVIDERS_SUFFIX))
-      : `no: ${ONE_PROVIDER[name].onlyAlone}`
   const row = (...cells: string[]): string => cells.map((cell, at) => cell.padEnd(at === 0 ? 22 : 14)).join('')
   const failed = results.filter(({ reason }) => reason !== '')
   return [
     row('script', 'one provider', 'two providers'),
     ...Object.keys(ONE_PROVIDER)
       .filter((name) => (find(name) ?? find(name + TWO_PROVIDERS_SUFFIX)) !== undefined)
-      .map((name) => row(name, formatResult(find(name)), formatTwoProviderResult(name))),
+      .map((name) => row(name, formatResult(find(name)), formatResult(find(name + TWO_PROVIDERS_SUFFIX)))),
     '',
     `${results.length - failed.length} of ${results.length} runs succeeded`,
     ...failed.map(({ reason }) => reason)

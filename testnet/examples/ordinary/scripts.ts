@@ -8,27 +8,14 @@ export interface Script {
   comesBack: readonly string[]
   /** Text that stdout must contain. */
   says?: string
-  /** If set, the reason why this training script cannot run on two providers. */
-  onlyAlone?: string
 }
-
-/**
- * These scripts fail the same way without Swarm, on machines with no shared disk. A later attempt of a job does get the
- * files of all members.
- */
-const NO_SHARED_DISK_REASON =
-  'only rank 0 writes the model, and the other provider looks for it in a separate directory'
 
 export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   trainer: {
     command: 'python trainer.py',
     comesBack: ['out/checkpoint-16/trainer_state.json', 'my-model/model.safetensors']
   },
-  'trainer-resume': {
-    command: 'python trainer_resume.py',
-    comesBack: ['bert-out/checkpoint-12/model.safetensors'],
-    onlyAlone: NO_SHARED_DISK_REASON
-  },
+  'trainer-resume': { command: 'python trainer_resume.py', comesBack: ['bert-out/checkpoint-12/model.safetensors'] },
   generate: { command: 'python generate.py', comesBack: ['tiny/tokenizer.json'], says: 'the cat' },
   lora: { command: 'python lora.py', comesBack: ['my-adapter/adapter_model.safetensors'] },
   accelerate: {
@@ -40,11 +27,7 @@ export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
     command: 'python lightning_fit.py',
     comesBack: ['lightning_logs/version_0/checkpoints/epoch=1-step=24.ckpt', 'lightning_logs/version_0/hparams.yaml']
   },
-  'lightning-last': {
-    command: 'python lightning_last.py',
-    comesBack: ['checkpoints/last.ckpt'],
-    onlyAlone: NO_SHARED_DISK_REASON
-  },
+  'lightning-last': { command: 'python lightning_last.py', comesBack: ['checkpoints/last.ckpt'] },
   'torch-loop': { command: 'python torch_loop.py', comesBack: ['model.pt'], says: 'epoch 4' },
   torchrun: { command: 'torchrun --nproc-per-node=2 ddp.py', comesBack: ['ddp.pt'], says: 'rank 1 of 2, local rank 1' },
   'dataloader-workers': { command: 'python dataloader_workers.py', comesBack: [], says: '64 images of (3, 224, 224)' },
@@ -84,6 +67,11 @@ export const TWO_PROVIDERS: Readonly<Record<string, Script & { flags: readonly s
     command: 'python trainer.py',
     comesBack: ['out/checkpoint-8/trainer_state.json', 'my-model/model.safetensors']
   },
+  'trainer-resume': {
+    flags: ['--nodes', '2', '--per-node'],
+    command: 'python trainer_resume.py',
+    comesBack: ['bert-out/checkpoint-6/model.safetensors']
+  },
   accelerate: {
     flags: ['--nodes', '2', '--per-node'],
     command: 'accelerate launch accelerate_loop.py',
@@ -94,6 +82,12 @@ export const TWO_PROVIDERS: Readonly<Record<string, Script & { flags: readonly s
     flags: ['--nodes', '2', '--per-node'],
     command: 'python lightning_fit.py',
     comesBack: ['lightning_logs/version_0/checkpoints/epoch=1-step=12.ckpt'],
+    says: '2 processes'
+  },
+  'lightning-last': {
+    flags: ['--nodes', '2', '--per-node'],
+    command: 'python lightning_last.py',
+    comesBack: ['checkpoints/last.ckpt'],
     says: '2 processes'
   },
   torchrun: {
