@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 const PACKAGE = import.meta.dirname
 const SENT = `
 import os, shutil, socket, stat, sys
-from _swarm_files.changes import changed
+from _swarm_files.changes import changed, deleted
 def write(path, text=""):
     os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
     with open(path, "w") as file: file.write(text)
@@ -75,6 +75,15 @@ os.chmod("layer/closed", 0o700)
 found = changed("work", "sent", "layer")
 `
   t.deepEqual(run(t, script), [...FOUND, 'out/loss'].sort())
+})
+
+test('a deleted file is found also if a deleted directory beside it had a file of that name', (t) => {
+  const script = `
+write("sent/checkpoints/state.json"); write("sent/state.json")
+shutil.copytree("sent", "work", symlinks=True); shutil.rmtree("work/checkpoints"); os.remove("work/state.json")
+found = [(path, None) for path in deleted("work", "sent", is_complete=True)]
+`
+  t.deepEqual(run(t, script), ['checkpoints', 'checkpoints/state.json', 'state.json'])
 })
 
 test('a folder that cannot be read is reported, and a file that vanishes meanwhile is not', (t) => {

@@ -113,8 +113,8 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
             if now is not None and stat.S_ISDIR(now.st_mode):
                 folders.append(f"{folder}{entry.name}/")
             elif is_complete:
-                for parent, subfolders, files in os.walk(entry.path):
-                    yield from (os.path.join(parent, name)[len(sent) + 1 :] for name in sorted(subfolders + files))
+                for parent, subfolders, names in os.walk(entry.path):
+                    yield from (os.path.join(parent, name)[len(sent) + 1 :] for name in sorted(subfolders + names))
 
 
 def mark_built():
