@@ -272,6 +272,22 @@ test('a file that changed since the submission is kept, also during the question
   t.is(readTree(machine.project)['afterwards'], 'old')
 })
 
+test('results that are applied in turn are undone in turn, back to the first file', async (t) => {
+  using machine = new Machine({ model: 'own' })
+  const a = await machine.run([{ model: 'a', log: 'a' }])
+  await a.apply()
+  const b = await machine.run([{ model: 'b', log: 'b' }])
+  await b.apply()
+  await a.apply()
+  const trees = [readTree(machine.project)]
+  for (const job of [a, b, a]) {
+    await job.undo()
+    trees.push(readTree(machine.project))
+  }
+  const treeOf = (text: string) => ({ model: text, log: text })
+  t.deepEqual(trees, [treeOf('a'), treeOf('b'), treeOf('a'), { model: 'own' }])
+})
+
 /** Applies a result, and returns the questions by path. */
 async function askedFor(job: Job, options: Partial<ApplyOptions> = {}): Promise<Record<string, Question[]>> {
   const files = await job.apply(options)

@@ -26,7 +26,11 @@ const ChangeSchema = z.object({
   /** The mode of a deleted directory. */
   mode: z.number().optional(),
   /** The earlier result that got the replaced file back. See `large-files.ts`. */
-  returnedTo: z.string().optional()
+  returnedTo: z.string().optional(),
+  /** What an earlier apply of the same job changed at this path. It is the next to be undone. */
+  get previous(): z.ZodOptional<typeof ChangeSchema> {
+    return ChangeSchema.optional()
+  }
 })
 
 export type Change = z.infer<typeof ChangeSchema>
@@ -99,9 +103,10 @@ export class Journal {
     return z.array(z.string()).safeParse(readJsonSync(this.#incompleteFile)).data ?? []
   }
 
-  /** Where the file that was replaced at `path` is saved. */
+  /** Where the file that was last replaced at `path` is saved. */
   savedPath(path: string): string {
-    return join(this.folder, this.#idOf(path))
+    const depth = depthOf(this.changeAt(path))
+    return join(this.folder, depth === 0 ? this.#idOf(path) : `${this.#idOf(path)}-${depth}`)
   }
 
   /** Where a file is written before it gets its name. It is always the same, so that a later run removes leftovers. */
@@ -112,6 +117,10 @@ export class Journal {
   #idOf(path: string): string {
     return hash('sha256', JSON.stringify([this.#job, path])).slice(0, 32)
   }
+}
+
+function depthOf(change: Change | undefined): number {
+  return change?.previous === undefined ? 0 : 1 + depthOf(change.previous)
 }
 
 /** Runs `work` while no other command applies or undoes a result. Two jobs may write the same files. */

@@ -153,7 +153,9 @@ function changesOf(steps: readonly Step[], journal: Journal, large: LargeFiles):
         after: version,
         isUndone: false,
         ...(found.version === FOLDER && { mode: statOf(path)?.mode }),
-        ...(earlier?.before === found.version && { returnedTo: earlier.returnedTo }),
+        ...(earlier?.isUndone === false && { previous: earlier }),
+        // It repeats the earlier change, which may have been interrupted.
+        ...(earlier?.before === found.version && { returnedTo: earlier.returnedTo, previous: earlier.previous }),
         ...(moved?.version === found.version && { returnedTo: moved.from })
       })
   }
@@ -232,8 +234,9 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
     const finished = changes.filter(
       ({ path, after }) => undone.get(path)?.action !== 'keep' && !(after === FOLDER && statOf(path)?.isDirectory())
     )
-    await journal.record(finished.map((change) => ({ ...change, isUndone: true })))
-    for (const { path } of finished) removeLeftover(journal.savedPath(path))
+    const saved = finished.map(({ path }) => journal.savedPath(path))
+    await journal.record(finished.map((change) => change.previous ?? { ...change, isUndone: true }))
+    for (const file of saved) removeLeftover(file)
   }
   const files = changes.filter(({ before, after }) => before + after !== FOLDER)
   return files.flatMap(({ path }) => (undone.has(path) ? { path, action: 'keep', ...undone.get(path) } : []))
