@@ -200,6 +200,35 @@ for (const row of backupRows.filter(({ sandbox, writer }) => sandbox === 'full' 
     )
   })
 
+for (const row of backupRows.filter(({ workload, sandbox }) => workload === 'job' && sandbox === 'full'))
+  test(`${NEEDS} ${row.title}: a checkpoint that a crash has cut is still there as it was backed up`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { requester } = network
+    const name = 'cut'
+    const program = [
+      'echo same > same.txt; head -c 3000000 /dev/urandom > last.ckpt',
+      'until [ -e /tmp/go ]; do sleep 0.2; done',
+      'exec 3> last.ckpt; echo cut >&3; echo halfway; sleep 600'
+    ]
+    await requester.write({ [`${name}/program.sh`]: program.join('\n') })
+    await network.start(row, { name, command: 'sh program.sh', fields: {} })
+    const { job } = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'running'))
+    await untilCopied(job, 3e6)
+    await requester.ok('job', 'exec', job, '--', 'touch', '/tmp/go')
+    await network.until(async () => (await network.log(job)).includes('halfway') || undefined)
+    const provider = network.machine(providersOf(row)[0])
+    await crash(provider)
+    await restart(provider)
+
+    const { stderr } = await requester.swarm('job', 'wait', job)
+    t.regex(stderr, /swarm-last-backup\/ in the result has the last backup of last\.ckpt$/m)
+    const { stdout } = await requester.swarm('job', 'result', job, '--json')
+    const { folder } = (JSON.parse(stdout) as JobResult).providers[0]!
+    t.is(statSync(join(folder, 'swarm-last-backup', 'last.ckpt')).size, 3_000_000)
+    await requester.swarm('job', 'apply', job, '--yes')
+    t.deepEqual(globSync('**/last.ckpt', { cwd: network.folderOf(name), exclude: ['swarm-results'] }), ['last.ckpt'])
+  })
+
 /** The first copy may have only the folder of the lists. */
 async function untilCopied(job: string, minBytes = 1): Promise<void> {
   const copies = () =>

@@ -176,7 +176,7 @@ export function partsOf(objects: BackupObjects, { key, parts = [] }: SavedFile):
   return key === undefined ? parts : [[key, 0, objects.sizeOf(key) ?? 0]]
 }
 
-async function* contentOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
+export async function* contentOf(objects: BackupObjects, file: SavedFile): AsyncGenerator<Buffer> {
   const { pieces, size = 0 } = file
   if (pieces === undefined) return yield* dataOf(objects, file)
   await using data = new ByteReader(dataOf(objects, file))

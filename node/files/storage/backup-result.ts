@@ -1,16 +1,20 @@
 /** A provider that was lost returns no files, so the requester's backup of them is its result. */
-import { posix } from 'node:path'
+import { createHash } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { join, posix } from 'node:path'
 import { roughly } from '../../core/text/duration.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
 import type { JobRecord, UnpackedOutput } from '../transfer/job-files.ts'
 import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../transfer/output-folder.ts'
-import { addToNote, LEFT_OUT_NOTE, notePaths, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
+import { addToNote, BACKUP_NOTE, LEFT_OUT_NOTE, notePaths, NOTES, summarizeMissing } from '../transfer/result-notes.ts'
 import { isByProduct } from '../transfer/unshared/by-products.ts'
+import { statOf, versionOf } from '../tree/disk.ts'
 import {
   type BackupObjects,
   byResultPath,
   checkedBytes,
+  contentOf,
   isStored,
   isWritable,
   MemberList,
@@ -87,6 +91,35 @@ export async function unpackBackup(
     const reason = `its backup cannot be restored: ${(error as Error).message}`
     return { ...row, missing: true, reason, hasFailed: true }
   }
+}
+
+/**
+ * A crash may have cut a file that the backup has whole. So each saved file that differs from the provider's own result
+ * in `folder` is written to its `BACKUP_NOTE`. Returns a sentence that names them, or '' if there are none.
+ */
+export async function keepBackupVersions(
+  store: DiskStore,
+  { peer, folder }: UnpackedOutput,
+  maxBytes: number,
+  options: BackupOptions
+): Promise<string> {
+  const objects = objectsOf(store)
+  const latest = await latestList(store, options.isWorker === true ? peer : undefined)
+  const files = asInResult(selectFiles(objects, latest?.list.files ?? {}, maxBytes), options)
+  for (const [path, file] of files)
+    if (file.link !== undefined || (await hasContent(join(folder, path), contentOf(objects, file)))) files.delete(path)
+  if (files.size === 0) return ''
+  checkedBytes(objects, [...files.values()], maxBytes)
+  await rm(join(folder, BACKUP_NOTE), { recursive: true, force: true })
+  await fillNewFolder(folder, BACKUP_NOTE, 1, async (partial) => await writeSavedFiles(objects, files, partial))
+  return `${BACKUP_NOTE}/ in the result has the last backup of ${someNames([...files.keys()], MAX_NAMES)}`
+}
+
+async function hasContent(path: string, content: AsyncIterable<Buffer>): Promise<boolean> {
+  if (statOf(path)?.isFile() !== true) return false
+  const digest = createHash('sha256')
+  for await (const chunk of content) digest.update(chunk)
+  return (await versionOf(path)).endsWith(`:${digest.digest('hex')}`)
 }
 
 /** The list of the lead, or of a worker at the same moment, and when it was written. */

@@ -20,6 +20,8 @@ export const RENAMED_NOTE = 'swarm-renamed.txt'
 export const RESTORED_NOTE = 'swarm-restored.txt'
 /** Lists the files that were in `$SWARM_OUTPUT`, in a backup and in the result of a provider that has come back. */
 const OUTPUT_NOTE = 'swarm-output.txt'
+/** The one note that is a directory. It has the backup's version of each file that an incomplete result lacks. */
+export const BACKUP_NOTE = 'swarm-last-backup'
 
 export const NOTES = [
   LOST_NOTE,
@@ -28,7 +30,8 @@ export const NOTES = [
   DELETED_NOTE,
   RENAMED_NOTE,
   RESTORED_NOTE,
-  OUTPUT_NOTE
+  OUTPUT_NOTE,
+  BACKUP_NOTE
 ]
 
 /** The maximum number of missing files listed in `reason`. The rest appear only in the notes. */

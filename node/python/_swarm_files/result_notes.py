@@ -15,6 +15,8 @@ from collections.abc import Iterable, Iterator
 LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
 DELETED, RESTORED, OUTPUT = "swarm-deleted.txt", "swarm-restored.txt", "swarm-output.txt"
 _ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED, RESTORED, OUTPUT)
+# Only the requester makes this directory.
+_BACKUP = "swarm-last-backup"
 _MAX_LINES = 1000
 _MAX_LINE_BYTES = 780
 
@@ -71,4 +73,4 @@ def shown(name: str) -> str:
 
 def own_name(name: str) -> str:
     """The name of a program's file in the result. Copies of earlier results have notes of their own."""
-    return f"program-{name}" if name.partition("/")[0] in _ALL else name
+    return f"program-{name}" if name.partition("/")[0] in (*_ALL, _BACKUP) else name

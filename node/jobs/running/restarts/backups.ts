@@ -6,16 +6,18 @@ import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { type Gang, type GangMember, gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { lastStarted } from '../../../../protocol/requester/losses.ts'
+import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import { isSplit } from '../../../../protocol/requester/split.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { spareBytes } from '../../../core/disk/disk-space.ts'
 import type { EventLog } from '../../../core/events/events.ts'
-import { unpackBackup } from '../../../files/storage/backup-result.ts'
+import { keepBackupVersions, unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { BACKUP_STORAGE, DEFAULT_BACKUP_EVERY_MS } from '../../../files/storage/room.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import type { Collector } from '../../../files/transfer/collector.ts'
 import type { JobFiles, JobRecord, UnpackedOutput } from '../../../files/transfer/job-files.ts'
+import { BACKUP_NOTE } from '../../../files/transfer/result-notes.ts'
 import type { DefaultBackup } from '../../../lease/work/private-fields.ts'
 import { mayLearnLocalPath } from '../../fields/local-paths.ts'
 import { owesOutput } from '../../member-view.ts'
@@ -124,6 +126,9 @@ export class JobBackups {
     const done: boolean[] = []
     for (const member of members.filter(isLost)) done.push(await this.#restore(job, gang, member, () => isLost(member)))
     const hasBackup = (member: GangMember): boolean => rowOf(member)?.sha256 === '' && rowOf(member)?.missing === false
+    const mayBeCut = wasInterrupted(job.outcome) && members.some((member) => (rowOf(member)?.reason ?? '') !== '')
+    if (mayBeCut && !members.some(hasBackup))
+      for (const member of members) done.push(await this.#keepVersions(id, gang, rowOf(member)))
     if (job.outcome?.cause === EndCause.succeeded || !members.some(hasBackup)) return done.every(Boolean)
     // A program can only resume from the files of one moment, so the other members' newer ones are set aside.
     for (const member of members.filter((each) => !hasBackup(each))) {
@@ -132,6 +137,24 @@ export class JobBackups {
         done.push(await this.#restore(job, gang, member, () => rowOf(member) === own, true))
     }
     return done.every(Boolean)
+  }
+
+  /** Resolves with false if it has failed. */
+  async #keepVersions(id: JobId, gang: Gang, own: UnpackedOutput | undefined): Promise<boolean> {
+    const { files, saved, maxBytes } = this.#options
+    const before = files.get(id)
+    if (before === undefined || own === undefined || own.folder === '' || own.reason.includes(BACKUP_NOTE)) return true
+    const options = { ...before, isWorker: own.peer !== gang.driver }
+    const kept = await saved.stores
+      .withStore(id, async (store) => await keepBackupVersions(store, own, maxBytes(), options))
+      .catch(() => false as const)
+    if (kept === false) return false
+    if (kept === undefined || kept === '') return true
+    const record = files.get(id) ?? before
+    const reason = own.reason === '' ? kept : `${own.reason}; ${kept}`
+    const unpacked = record.unpacked.map((row) => (row.folder === own.folder ? { ...row, reason } : row))
+    await files.save({ ...record, unpacked })
+    return true
   }
 
   /**
