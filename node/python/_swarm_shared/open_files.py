@@ -17,7 +17,7 @@ from .directory import Directory
 from .events import report
 from .holder import bypasses_cache, may_write_pages
 from .locks import Lock
-from .network import Call
+from .network import Call, failure
 from .nodes import Node
 
 # Writes to another member return at once, while no more than this is on its way.
@@ -128,6 +128,7 @@ class OpenFiles:
             raise failure(errno.ESTALE)
         file = self.by_number[handle]
         file.invalidate(file.node.number, 0)
+        self._finish_all_writes()
 
     def _finish_all_writes(self) -> None:
         for file in list(self.by_number.values()):
