@@ -288,6 +288,19 @@ test('results that are applied in turn are undone in turn, back to the first fil
   t.deepEqual(trees, [treeOf('a'), treeOf('b'), treeOf('a'), { model: 'own' }])
 })
 
+test("one undo reverts a job's backup and the result that followed it", async (t) => {
+  using machine = new Machine({ model: 'own' })
+  const job = await machine.run([
+    { model: 'backup', rows: 'backup', same: 'same' },
+    { model: 'result', rows: 'result', same: 'same' }
+  ])
+  await job.apply({ folders: job.folders.slice(0, 1), doubts: ['incomplete'] })
+  await job.apply({ folders: job.folders.slice(1) })
+  t.deepEqual(readTree(machine.project), { model: 'result', rows: 'result', same: 'same' })
+  await job.undo()
+  t.deepEqual(readTree(machine.project), { model: 'own' })
+})
+
 /** Applies a result, and returns the questions by path. */
 async function askedFor(job: Job, options: Partial<ApplyOptions> = {}): Promise<Record<string, Question[]>> {
   const files = await job.apply(options)

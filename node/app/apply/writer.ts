@@ -57,11 +57,24 @@ export async function writePlan(
   const unmade = [...steps.values()].flatMap(({ path }) => (made.has(path) ? [] : (changes.get(path) ?? [])))
   if (unmade.length > 0)
     await journal.record(unmade.map((change) => earlier.get(change.path) ?? { ...change, isUndone: true }))
-  for (const path of saved)
-    if (made.has(path) && (changes.get(path)?.returnedTo !== undefined || isLarge(statOf(journal.savedPath(path)))))
+  await mergeWithPrevious(made, journal)
+  for (const path of saved.filter((each) => made.has(each)))
+    if (journal.changeAt(path)?.returnedTo !== undefined || isLarge(statOf(journal.savedPath(path))))
       await large.keepOnly(path, journal.savedPath(path))
   await finishUnchanged(plan, times, journal, large)
   return plan.map((file) => ({ ...file, ...outcomes.get(steps.get(file) as Step) }))
+}
+
+/** A result that follows the job's own backup is undone with it, in one step. */
+async function mergeWithPrevious(paths: ReadonlySet<string>, journal: Journal): Promise<void> {
+  const merged = [...paths].flatMap((path) => {
+    const { before, after = '', previous } = journal.changeAt(path) ?? {}
+    return previous !== undefined && previous.after === before ? { ...previous, after } : []
+  })
+  if (merged.length === 0) return
+  const saved = merged.map(({ path }) => journal.savedPath(path))
+  await journal.record(merged)
+  for (const file of saved) removeLeftover(file)
 }
 
 /** @param inodes the staged file for each hard-linked file of the result */
