@@ -222,9 +222,11 @@ for (const row of backupRows.filter(({ workload, sandbox }) => workload === 'job
 
     const { stderr } = await requester.swarm('job', 'wait', job)
     t.regex(stderr, /swarm-last-backup\/ in the result has the last backup of last\.ckpt$/m)
-    const { stdout } = await requester.swarm('job', 'result', job, '--json')
-    const { folder } = (JSON.parse(stdout) as JobResult).providers[0]!
-    t.is(statSync(join(folder, 'swarm-last-backup', 'last.ckpt')).size, 3_000_000)
+    for (const flags of [[], ['--output=../copy']]) {
+      const { stdout } = await requester.swarm('job', 'result', job, '--json', ...flags)
+      const { folder } = (JSON.parse(stdout) as JobResult).providers[0]!
+      t.is(statSync(join(folder, 'swarm-last-backup', 'last.ckpt')).size, 3_000_000)
+    }
     await requester.swarm('job', 'apply', job, '--yes')
     t.deepEqual(globSync('**/last.ckpt', { cwd: network.folderOf(name), exclude: ['swarm-results'] }), ['last.ckpt'])
   })

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join, posix } from 'node:path'
+import { syncToDisk, syncTree } from '../../core/disk/sync.ts'
 import { roughly } from '../../core/text/duration.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { RAY_RESULTS } from '../../core/text/unshared.ts'
@@ -76,8 +77,7 @@ export async function unpackBackup(
     }
     const place = [parent, outputFolderName(row, members), logNumberOf(options.logName)] as const
     const { folder, filled } = await fillNewFolder(...place, fill)
-    const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
-    const doubt = torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
+    const doubt = doubtAbout(files)
     const reason = `these files are ${backup}${filled}${doubt}`
     return {
       ...row,
@@ -110,9 +110,19 @@ export async function keepBackupVersions(
     if (file.link !== undefined || (await hasContent(join(folder, path), contentOf(objects, file)))) files.delete(path)
   if (files.size === 0) return ''
   checkedBytes(objects, [...files.values()], maxBytes)
-  await rm(join(folder, BACKUP_NOTE), { recursive: true, force: true })
-  await fillNewFolder(folder, BACKUP_NOTE, 1, async (partial) => await writeSavedFiles(objects, files, partial))
-  return `${BACKUP_NOTE}/ in the result has the last backup of ${someNames([...files.keys()], MAX_NAMES)}`
+  // A temporary name in the result would be applied as one of the program's.
+  const note = join(folder, BACKUP_NOTE)
+  await rm(note, { recursive: true, force: true })
+  await writeSavedFiles(objects, files, note)
+  await syncTree(note)
+  await syncToDisk(folder)
+  const names = someNames([...files.keys()], MAX_NAMES)
+  return `${BACKUP_NOTE}/ in the result has the last backup of ${names}${doubtAbout(files)}`
+}
+
+function doubtAbout(files: Map<string, SavedFile>): string {
+  const torn = [...files].flatMap(([path, { open }]) => (open === 'torn' && !isByProduct(path) ? path : []))
+  return torn.length === 0 ? '' : `; it may have only a part of ${someNames(torn, MAX_NAMES)}`
 }
 
 async function hasContent(path: string, content: AsyncIterable<Buffer>): Promise<boolean> {

@@ -44,6 +44,7 @@ import { Lineage } from './lineage.ts'
 import { isInAudience, lacksAttestation, needsAttested } from '../../../../protocol/requester/audience.ts'
 import { gangOf, type Job as ProtocolJob } from '../../../../protocol/requester/job.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
+import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
@@ -418,7 +419,7 @@ export class RequesterSide {
   async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
     const found = await this.#find(job)
     const outputs = found.record?.unpacked.filter(({ missing, sha256 }) => !missing && sha256 !== '') ?? []
-    const mayUseBackup = outputs.length < Math.max(1, found.view.members.length)
+    const mayUseBackup = wasInterrupted(found.view.outcome) || outputs.length < Math.max(1, found.view.members.length)
     if (found.view.phase === 'ended' && mayUseBackup) {
       // The job's end event triggers the restore of its backup, so wait for both.
       await this.parts.interpreter.written()

@@ -143,18 +143,25 @@ export class JobBackups {
   async #keepVersions(id: JobId, gang: Gang, own: UnpackedOutput | undefined): Promise<boolean> {
     const { files, saved, maxBytes } = this.#options
     const before = files.get(id)
-    if (before === undefined || own === undefined || own.folder === '' || own.reason.includes(BACKUP_NOTE)) return true
+    if (before === undefined || own === undefined || own.folder === '') return true
     const options = { ...before, isWorker: own.peer !== gang.driver }
-    const kept = await saved.stores
+    const { text = '', isDone } = await saved.stores
       .withStore(id, async (store) => await keepBackupVersions(store, own, maxBytes(), options))
-      .catch(() => false as const)
-    if (kept === false) return false
-    if (kept === undefined || kept === '') return true
+      .then(
+        (text) => ({ text, isDone: true }),
+        ({ message }: Error) => ({
+          text: `${BACKUP_NOTE}/ cannot be written: ${message}; \`swarm job result ${id}\` tries again`,
+          isDone: false
+        })
+      )
+    if (text === '') return true
     const record = files.get(id) ?? before
-    const reason = own.reason === '' ? kept : `${own.reason}; ${kept}`
+    // The sentence of an earlier try is replaced.
+    const [ownReason = ''] = own.reason.split(new RegExp(`(?:; )?${BACKUP_NOTE}/ `))
+    const reason = ownReason === '' ? text : `${ownReason}; ${text}`
     const unpacked = record.unpacked.map((row) => (row.folder === own.folder ? { ...row, reason } : row))
     await files.save({ ...record, unpacked })
-    return true
+    return isDone
   }
 
   /**

@@ -20,6 +20,7 @@ import {
   placeLog,
   unpackToNewFolder
 } from '../../../../files/transfer/output-folder.ts'
+import { BACKUP_NOTE } from '../../../../files/transfer/result-notes.ts'
 import type { NodeParts } from '../../parts.ts'
 import { droppedOutputs, lostOutputs, missingRow } from './lost-outputs.ts'
 import { removeFiles } from '../../restarts/folder.ts'
@@ -106,7 +107,9 @@ async function unpackCopy(
       const { sha256, kept } = unpackedRow
       const row = providerOutputOf(unpackedRow)
       const destination = [parent, folders[index] ?? row.peer, logNumberOf(copiedLogName)] as const
-      const hasArchive = blobs.sizeOf(sha256, resultOwner(job)) !== undefined
+      // The provider's archive lacks what this node has added from the backup.
+      const hasBackup = row.folder !== '' && existsSync(join(row.folder, BACKUP_NOTE))
+      const hasArchive = !hasBackup && blobs.sizeOf(sha256, resultOwner(job)) !== undefined
       const overwritingJob = hasArchive ? undefined : await replacedBy(history, job, [row.folder])
       const hasLocalCopy = row.folder !== '' && (hasArchive || (overwritingJob === undefined && existsSync(row.folder)))
       if (kept !== undefined && !hasLocalCopy) {
