@@ -95,7 +95,8 @@ it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has t
 it(`${NEEDS} members of one job get a patch or the whole archive, and see the same files`, async (t) => {
   renameSync(projectFile(dir, 11), join(dir, 'part1', 'moved'))
   const archives = archivesAt(own)
-  const { code, stdout, stderr } = await run('--nodes', '2', '--per-node')
+  // Each member describes its own copy, and then changes it.
+  const { code, stdout, stderr } = await run('--nodes', '2', '--per-node', '--shared', 'none')
   t.is(code, 0, stderr)
   t.is(stdout.split(described()).length - 1, 2, stdout)
   t.deepEqual(archivesAt(own), archives)
