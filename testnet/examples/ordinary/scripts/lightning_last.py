@@ -12,6 +12,7 @@ def fit(epochs):
         callbacks=[ModelCheckpoint(dirpath="checkpoints", save_last=True)],
     )
     trainer.fit(BoringModel(), ckpt_path="last")
+    print(f"{trainer.world_size} processes")
     return trainer.global_step
 
 
