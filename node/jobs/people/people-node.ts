@@ -284,7 +284,9 @@ export class PeopleNode {
     if (peer === p2p.self || this.yourMachines.includes(peer))
       throw new PeopleError(PeopleErrorCode.own, `this machine is yours; to ban it alone, run: swarm ban ${peer}`)
     const user = this.#machineBehind(peer)
-    const member = people.signedNames?.current[user]
+    // A client may send a name, such as `constructor`.
+    const members = people.signedNames?.current ?? {}
+    const member = Object.hasOwn(members, user) ? members[user] : undefined
     if (people.nameOf(user) === undefined) return this.ban(member ?? user)
     // A friend may be a member under another name.
     return this.#withDependents(people.ban(user, p2p.self, { member }))

@@ -201,6 +201,8 @@ test.serial('a name means the same person or machine in every command', async (t
     return [...banned]
   }
   await check('the dashboard bans a member', () => bannedBy(carl2.peer, true), [carl1, carl2])
+  const property = await api.people.bans.$post({ json: { who: 'constructor', endJobs: false, wholePerson: true } })
+  t.is(property.status as number, 404)
   t.is((await api.provider.$patch({ json: { allow: ['nobody'] } })).status as number, 400)
 
   await befriend('carl', carl1)
