@@ -7,6 +7,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
+import { ownValue } from '../../../protocol/own-value.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
 import { omitUndefined } from '../../core/given.ts'
@@ -284,9 +285,7 @@ export class PeopleNode {
     if (peer === p2p.self || this.yourMachines.includes(peer))
       throw new PeopleError(PeopleErrorCode.own, `this machine is yours; to ban it alone, run: swarm ban ${peer}`)
     const user = this.#machineBehind(peer)
-    // A client may send a name, such as `constructor`.
-    const members = people.signedNames?.current ?? {}
-    const member = Object.hasOwn(members, user) ? members[user] : undefined
+    const member = ownValue(people.signedNames?.current, user)
     if (people.nameOf(user) === undefined) return this.ban(member ?? user)
     // A friend may be a member under another name.
     return this.#withDependents(people.ban(user, p2p.self, { member }))
