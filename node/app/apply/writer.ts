@@ -71,9 +71,13 @@ async function mergeWithPrevious(paths: ReadonlySet<string>, journal: Journal): 
     const { before, after = '', previous } = journal.changeAt(path) ?? {}
     return previous !== undefined && previous.after === before ? { ...previous, after } : []
   })
-  if (merged.length === 0) return
-  const saved = merged.map(({ path }) => journal.savedPath(path))
-  await journal.record(merged)
+  if (merged.length > 0) await recordAndDropSaved(merged, journal)
+}
+
+/** Deletes the files that were saved for the changes that these replace. Their names depend on the old record. */
+async function recordAndDropSaved(changes: readonly Change[], journal: Journal): Promise<void> {
+  const saved = changes.map(({ path }) => journal.savedPath(path))
+  await journal.record(changes)
   for (const file of saved) removeLeftover(file)
 }
 
@@ -247,9 +251,8 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
     const finished = changes.filter(
       ({ path, after }) => undone.get(path)?.action !== 'keep' && !(after === FOLDER && statOf(path)?.isDirectory())
     )
-    const saved = finished.map(({ path }) => journal.savedPath(path))
-    await journal.record(finished.map((change) => change.previous ?? { ...change, isUndone: true }))
-    for (const file of saved) removeLeftover(file)
+    const reverted = finished.map((change) => change.previous ?? { ...change, isUndone: true })
+    await recordAndDropSaved(reverted, journal)
   }
   const files = changes.filter(({ before, after }) => before + after !== FOLDER)
   return files.flatMap(({ path }) => (undone.has(path) ? { path, action: 'keep', ...undone.get(path) } : []))
