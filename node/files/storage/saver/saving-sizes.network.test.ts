@@ -101,8 +101,10 @@ def write(text):
     for at in ${JSON.stringify(offsets)}: memory[at : at + 4] = text
 write(b"kept")
 put = storage.put
-storage.put = lambda *args: (write(b"late"), put(*args))
-one.rest()
+# After a write-back, the next write changes the file's time, and a second backup would rightly have it.
+storage.put = lambda *args: (memory.flush(), write(b"late"), put(*args))
+for _ in range(3):
+    if not one.saved: one.after(2.5)
 write(b"kept")
 restored = Member("two", attempt=2).places["work"] + "/data.mdb"
 print(filecmp.cmp(file.name, restored, shallow=False), os.stat(restored).st_blocks * 512 < 20 << 20)`
