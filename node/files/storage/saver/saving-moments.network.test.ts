@@ -130,6 +130,9 @@ for _ in range(10**6):
 
 test('the log says soon that files which never rest have no default backup', async (t) => {
   const program = `
+from _swarm_saving import moment
+# When the short wait for a calm moment begins depends on the real time between a write and its scan.
+moment._CALM_S = 0
 one = Member("one", every_s=60)
 scan, count = one._places.scan, iter(range(10**6))
 one._places.scan = lambda: (one.write("state", "x" * next(count)), scan())[1]
