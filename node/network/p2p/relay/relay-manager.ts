@@ -34,7 +34,7 @@ export interface RelayManagerOptions {
 export function createRelayManager(options: RelayManagerOptions) {
   const { reservations } = options
   const stopped = new AbortController()
-  const refusals = new RecentMap<PeerId, { pauseMs: number; until: number }>(1024)
+  const refusals = new RecentMap<PeerId, { at: number; pauseMs: number }>(1024)
   let timer: NodeJS.Timeout | undefined
   let reserving: Promise<void> | undefined
   let shouldRerun = false
@@ -43,14 +43,19 @@ export function createRelayManager(options: RelayManagerOptions) {
   let searchBackoffMs = BACKOFF_MS
   let nextSearchAt = 0
 
+  /** Nobody reaches a node without a relay, and a refusal may have been a timeout, so such a node asks again soon. */
+  const mayAsk = (relay: PeerId): boolean => {
+    const refusal = refusals.get(relay)
+    if (refusal === undefined) return true
+    return performance.now() - refusal.at >= (reservations.relays().length === 0 ? BACKOFF_MS : refusal.pauseMs)
+  }
   /** Prefers relays on hosts that are not used yet, because relays on one host fail together. */
   const candidates = (): PeerId[] => {
     const used = reservations.relays()
     const peers = options.peers()
     const hosts = new Set(peers.filter(({ peer }) => used.includes(peer)).map(({ address }) => address))
     return peers
-      .filter(({ peer, protocols }) => protocols.includes(HOP_PROTOCOL) && !used.includes(peer))
-      .filter(({ peer }) => (refusals.get(peer)?.until ?? 0) <= performance.now())
+      .filter(({ peer, protocols }) => protocols.includes(HOP_PROTOCOL) && !used.includes(peer) && mayAsk(peer))
       .sort((a, b) => Number(hosts.has(a.address)) - Number(hosts.has(b.address)))
       .map(({ peer }) => peer)
   }
@@ -63,7 +68,7 @@ export function createRelayManager(options: RelayManagerOptions) {
         refusals.delete(relay)
       } catch {
         const pauseMs = Math.min(MAX_BACKOFF_MS, (refusals.get(relay)?.pauseMs ?? BACKOFF_MS / 2) * 2)
-        refusals.set(relay, { pauseMs, until: performance.now() + pauseMs })
+        refusals.set(relay, { at: performance.now(), pauseMs })
       }
     }
   }
