@@ -14,6 +14,7 @@ export interface RoutedDht extends KadDHT {
     size: number
     closestPeers: (kadId: Uint8Array, options: { count: number }) => Libp2pPeerId[]
     remove: (peer: Libp2pPeerId) => Promise<void>
+    addEventListener: (type: 'peer:add', listener: () => void) => void
   }
 }
 

@@ -234,6 +234,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     adverts.repair()
     restrictedAdverts.onConnected(peer.toString())
   })
+  // A new peer can hold adverts only after identify and a ping, which on a slow link is seconds after it connects.
+  node.services.dht.routingTable.addEventListener('peer:add', adverts.repair)
   node.addEventListener('peer:disconnect', ({ detail: peer }) => {
     channels.forget(peer.toString())
     livenessMonitor.forget(peer.toString())

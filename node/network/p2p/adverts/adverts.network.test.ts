@@ -187,11 +187,11 @@ test.serial('a lone node finds itself, and its advert spreads when peers arrive'
   await until(() => connected(lone.p2p) === 2, 'joined')
   await until(async () => (await found(a)).includes(lone.p2p.self), 'found')
   const bank = await rawNode(a, b)
+  t.teardown(bank.stop)
   await until(
     async () => (await bank.get(b.p2p.self, advertKeys(advertBody()))).adverts.length === 1,
     'held by another'
   )
-  await bank.stop()
 })
 
 test.serial('an aborted lookup returns what it has found', async (t) => {
