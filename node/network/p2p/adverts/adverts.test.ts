@@ -54,11 +54,13 @@ function setUp(
   return { adverts: createAdverts(options as unknown as AdvertsOptions), counted, keys: advertKeys(body).length }
 }
 
+async function pass(ms: number): Promise<void> {
+  mock.timers.tick(ms)
+  for (let tick = 0; tick < 50; tick++) await Promise.resolve()
+}
+
 async function minutes(count: number): Promise<void> {
-  for (let minute = 0; minute < count; minute++) {
-    mock.timers.tick(MINUTE_MS)
-    for (let tick = 0; tick < 50; tick++) await Promise.resolve()
-  }
+  for (let minute = 0; minute < count; minute++) await pass(MINUTE_MS)
 }
 
 test.serial('if all holders are full, only the next advert asks them again, not each repair', async (t) => {
@@ -83,6 +85,21 @@ test.serial('if some holder has room, each repair looks for more', async (t) => 
   const first = counted.asked
   await minutes(2)
   t.is(counted.asked, 3 * first)
+  await adverts.stop()
+})
+
+test.serial('a holder that nobody replaces is asked again soon after it did not answer', async (t) => {
+  mock.timers.enable({ apis: ['setTimeout'] })
+  t.teardown(() => mock.timers.reset())
+  let isLate = true
+  const answer = (holder: string) => (holder === 'b' && isLate ? Promise.reject(new Error('too late')) : undefined)
+  const { adverts, counted } = setUp(answer, ['a', 'b'])
+  t.is(await adverts.advertise(new Uint8Array(1)), 1)
+  isLate = false
+  await pass(10_000)
+  t.is(counted.asked, 4)
+  await pass(40_000)
+  t.is(counted.asked, 4)
   await adverts.stop()
 })
 

@@ -24,6 +24,8 @@ const MAX_REMEMBERED = 256
 const REQUEST_TIMEOUT_MS = 3000
 /** Republish interval, so that nodes that joined in the meantime get the advert too. */
 const REPUBLISH_MS = 60_000
+/** After this time, a put is repeated if a holder did not answer and no other could take its place. */
+const RETRY_MS = 10_000
 
 export interface AdvertsOptions extends Omit<LookupOptions, 'shardSizes'> {
   self: PeerId
@@ -162,6 +164,7 @@ export function createAdverts(options: AdvertsOptions) {
     while ((await putRound(bytes, replications, holders)) && !stopped.signal.aborted);
     for (const { key, missing, refusals, failures } of replications)
       if (refusals > 0 && failures === 0 && missing === replicaCount) full.add(key)
+    if (!isTombstone && replications.some(({ missing, failures }) => missing > 0 && failures > 0)) schedule(RETRY_MS)
     lastHolderCount = holders.size
     return holders.size
   }
@@ -173,7 +176,7 @@ export function createAdverts(options: AdvertsOptions) {
 
   /** Schedules the next put of the current advert, unless an earlier one is due. */
   const schedule = (afterMs: number): void => {
-    if (performance.now() + afterMs > dueAt) return
+    if (stopped.signal.aborted || performance.now() + afterMs > dueAt) return
     clearTimeout(timer)
     dueAt = performance.now() + afterMs
     timer = setTimeout(() => {
