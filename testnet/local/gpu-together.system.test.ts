@@ -37,7 +37,7 @@ it(`${NEEDS} [needs gcc] GPUs are leased only together`, async (t) => {
 
   const refused = await stage.swarm(requester, ...stage.program(PROGRAM, ['--gpus', '1']))
   t.not(refused.code, 0)
-  t.regex(refused.stderr, /asked 1, have 2 only together, as NCCL fails on fewer/)
+  t.regex(refused.stderr, /needs 1, has 2 only together, as NCCL fails on fewer/)
   t.regex((await stage.swarm(provider, 'status')).stderr, /leased only together.*nvmlDeviceGetHandleByIndex/)
 
   const whole = await stage.swarm(requester, ...stage.program(PROGRAM, ['--gpus', '2']))
