@@ -180,7 +180,7 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
 })
 
 for (const [kind, hub] of Object.entries({ whole: HUBS.medium, split: HUBS.wide }))
-  it(`${NEEDS} a ${kind} training whose lead is gone returns the adapter of its last backup`, async (t) => {
+  it(`${NEEDS} a ${kind} training whose lead is gone returns the adapter of its last checkpoint`, async (t) => {
     t.timeout(DOWNLOAD_MS)
     const { requester, providers, testnet } = stage
     const flags = ['--base-bits', '16', '--epochs', '50', '--batch-size', '1', '--restarts', '0', '--json']
@@ -203,12 +203,12 @@ for (const [kind, hub] of Object.entries({ whole: HUBS.medium, split: HUBS.wide 
     const { members } = await stage.view(requester, jobOf())
     const lead = providers.find(({ name }) => name === members[0]?.name)!
     await testnet.kill(lead)
-    // One lead comes back without the job, and the other stays away.
+    // One lead comes back with the files on its disk, and the other stays away.
     if (kind === 'whole') await testnet.start(lead)
     const { code, stdout, stderr } = await running.ended
     if (kind === 'split') await testnet.start(lead)
     t.is(code, 123, stderr)
-    t.regex(stderr, /last backup/)
+    t.regex(stderr, kind === 'whole' ? /the last writes: they may be\s+missing/ : /last backup/)
     const [loss] = await lab.validate([JSON.parse(stdout).unfinished.adapter])
     t.true(Number(loss) > 0, 'plain PEFT loads it')
     const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` }
