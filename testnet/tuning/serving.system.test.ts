@@ -76,6 +76,8 @@ async function expectPeftText(t: ExecutionContext, architecture: string, options
   const shared = {
     ...env,
     ...python.env,
+    // As in a job, where the engines' launchers import Swarm's modules.
+    PYTHONPATH: [python.env['PYTHONPATH'], join(import.meta.dirname, '../../node/python')].filter(Boolean).join(':'),
     PATH: `${dirname(python.executable)}:${process.env['PATH']}`,
     PORT,
     MASTER_PORT,
@@ -164,11 +166,7 @@ async function vllmPython(): Promise<Python> {
     await run`${folder}/bin/pip install --quiet --no-compile --only-binary=:all: -r ${folder}/requirements.txt`
     await run`${folder}/bin/pip uninstall --yes torchvision torchaudio torchcodec`
   })
-  const PYTHONPATH = join(import.meta.dirname, '../../node/python')
-  return {
-    executable: join(venv, 'bin/python'),
-    env: { PYTHONPATH, GLOO_SOCKET_IFNAME: 'lo', PYTHONDONTWRITEBYTECODE: '' }
-  }
+  return { executable: join(venv, 'bin/python'), env: { GLOO_SOCKET_IFNAME: 'lo', PYTHONDONTWRITEBYTECODE: '' } }
 }
 
 for (const [where, layout] of Object.entries({
@@ -188,7 +186,7 @@ async function withTorchvision({ executable, env }: Python): Promise<Python> {
     await execa({ cancelSignal })`${executable} -m pip install --quiet --no-deps --target ${folder} ${requirement}`
     writeFileSync(join(folder, 'torchvision/_meta_registrations.py'), '')
   })
-  return { executable, env: { ...env, PYTHONPATH: `${env['PYTHONPATH']}:${site}` } }
+  return { executable, env: { ...env, PYTHONPATH: site } }
 }
 
 withVllm(
