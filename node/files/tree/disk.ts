@@ -112,15 +112,23 @@ export function startsWith(path: string, header: string): boolean {
   }
 }
 
-/**
- * Each chunk is overwritten by the next.
- * @throws if the path does not lead to a regular file, or leads there through a link
- */
-export async function readChunks(path: string, onChunk: (chunk: Buffer) => unknown): Promise<void> {
-  const fd = fs.openSync(nativePath(path), READ_FLAGS)
+/** @throws if the path does not lead to a regular file, or leads there through a link */
+export function openFile(path: string, flags = 0): { fd: number; info: Stats } {
+  const fd = fs.openSync(nativePath(path), READ_FLAGS | flags)
   try {
     const info = fs.fstatSync(fd)
     if (!info.isFile() || isDiverted(fd, path)) throw new Error('it was replaced while it was read')
+    return { fd, info }
+  } catch (error) {
+    fs.closeSync(fd)
+    throw error
+  }
+}
+
+/** Each chunk is overwritten by the next. @throws as `openFile` does */
+export async function readChunks(path: string, onChunk: (chunk: Buffer) => unknown): Promise<void> {
+  const { fd, info } = openFile(path)
+  try {
     const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, info.size + 1))
     const pause = pacer()
     for (let length = fs.readSync(fd, buffer); length > 0; length = fs.readSync(fd, buffer)) {
