@@ -100,29 +100,51 @@ test(`${NEEDS} a script is refused while a finished job's files wait for a yes`,
   t.like(await submit('true'), { code: 0 })
 })
 
-test(`${NEEDS} the jobs of a sweep start alike, stay apart, and stop nothing`, async (t) => {
+test(`${NEEDS} the jobs of a sweep start alike, the later one's files win, and nothing is stopped`, async (t) => {
   t.timeout(TIMEOUT_MS)
-  const { folder, swarm, submit, read } = makeProject('sweep')
+  const { swarm, submit, read } = makeProject('sweep')
   await submit('sh train.sh slow', '--detach', '--name=sweep-slow')
   await untilEnded('sweep-', 1)
   t.regex((await submit('sh train.sh fast', '--detach', '--name=sweep-fast')).stderr, /without the files of sweep-slow/)
   await untilEnded('sweep-', 2)
   t.like(await swarm('job', 'wait', 'sweep-fast'), { code: 0 })
-  t.like(await submit('true'), { code: 0 })
-  t.deepEqual(filesOf(folder), PROJECT)
-  for (const name of ['fast', 'slow']) {
-    t.like(await swarm('job', 'apply', `sweep-${name}`), { code: 0 })
-    t.is(read('train.log'), `step 1 ${name}\n`)
-  }
+  const next = await submit('true')
+  t.is(next.code, 0)
+  t.regex(next.stderr, /overlapped with this job, and also wrote:.*train\.log/)
+  t.is(read('train.log'), 'step 1 fast\n')
+  t.like(await swarm('job', 'wait', 'sweep-slow'), { code: 125 })
+  t.like(await swarm('job', 'apply', 'sweep-slow'), { code: 125 })
+  t.like(await swarm('job', 'apply', 'sweep-slow', '--yes'), { code: 0 })
+  t.is(read('train.log'), 'step 1 slow\n')
+  t.like(await swarm('job', 'wait', 'sweep-slow'), { code: 0 })
 })
 
-test(`${NEEDS} a result stays apart if the branch has changed`, async (t) => {
+test(`${NEEDS} the rows of overlapping jobs, and of the script that waits for them, all arrive`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { inShell, read } = makeProject('rows')
+  const { code, stderr } = await inShell(`set -e; exec 7>> rows; echo first >&7
+for n in 1 2; do swarm run "$@" --yes --detach --name=rows-$n -- 'echo job >> rows'; done
+echo meanwhile >&7; swarm job wait rows-1 & swarm job wait rows-2; wait $!; echo last >&7`)
+  t.is(code, 0, stderr)
+  t.is(read('rows'), 'first\nmeanwhile\njob\njob\nlast\n')
+})
+
+test(`${NEEDS} a result stays apart after a checkout that changed what the job got`, async (t) => {
   t.timeout(TIMEOUT_MS)
   const { folder, git, swarm, submit } = makeProject('branch')
+  const commit = () => git('-c', 'user.name=Ann', '-c', 'user.email=ann@example.org', 'commit', '-qam', 'work')
+  git('add', '.')
+  commit()
+  await submit('sh evaluate.sh', '--detach', '--name=beside-notes')
+  git('switch', '-qc', 'notes')
+  t.like(await swarm('job', 'wait', 'beside-notes'), { code: 0 })
+  t.true(existsSync(join(folder, 'score.txt')))
+  writeTree(folder, { 'evaluate.sh': 'true' })
+  commit()
   await submit('sh train.sh', '--detach', '--name=branched')
-  git('switch', '-qc', 'other')
+  git('switch', '-q', '-')
   const { code, stdout } = await swarm('job', 'wait', 'branched', '--json')
-  t.is(code, 0)
+  t.is(code, 125)
   t.like(JSON.parse(stdout), { applied: { apart: { reason: 'branch' } } })
   t.false(existsSync(join(folder, 'runs')))
 })

@@ -86,15 +86,20 @@ function submission(name: string, script: string, ...flags: string[]): string[] 
 async function leaveWork(lab: ReleasedLab): Promise<void> {
   const { laptop } = lab
   const gpu = lab.machine('gpu')
-  await laptop.ok('--on=@deputy', ...submission('on-deputy', 'echo deputy > answer.txt'))
+  await laptop.ok('--on=@deputy', ...submission('on-deputy', 'echo deputy > on-deputy.txt'))
   await lab.shows(laptop, ['ps', '--all'], /on-deputy.*succeeded/)
   await laptop.ok(
-    ...submission('on-provider', `sleep ${GATE_SECONDS}; echo provider > answer.txt`, '--no-deputy', '--min-nodes=1')
+    ...submission(
+      'on-provider',
+      `sleep ${GATE_SECONDS}; echo provider > on-provider.txt`,
+      '--no-deputy',
+      '--min-nodes=1'
+    )
   )
   const isGate = (pid: number): boolean => readText(`/proc/${pid}/cmdline`) === `sleep\0${GATE_SECONDS}\0`
   const gate = await lab.until('the program', () => allPids().find(isGate))
   await gpu.ok('provider', 'pause', '--for=1h')
-  await laptop.ok(...submission('queued', 'echo queue > answer.txt', '--no-deputy'))
+  await laptop.ok(...submission('queued', 'echo queue > queued.txt', '--no-deputy'))
   await lab.until('the queue', async () => (await lab.job('queued')).waiting)
   await lab.stop(laptop)
   process.kill(gate)
@@ -110,7 +115,7 @@ async function checkResults(t: ExecutionContext, lab: ReleasedLab): Promise<void
   ] as const) {
     await laptop.ok('job', 'wait', name)
     await laptop.ok('job', 'result', name, '--output', name)
-    t.is(readFileSync(join(laptop.place.project, name, 'gpu', 'answer.txt'), 'utf8'), answer)
+    t.is(readFileSync(join(laptop.place.project, name, 'gpu', `${name}.txt`), 'utf8'), answer)
   }
   t.is((await lab.job('on-provider')).attempt, 1, 'the restartable job was not repeated')
 }

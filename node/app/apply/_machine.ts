@@ -81,14 +81,14 @@ export class Machine implements Disposable {
     return new Job(this, record, folders)
   }
 
-  /** Waits for the next tick of the file system's clock, which is coarse. */
+  /** Waits until the file system's clock, which is coarse, has passed the present. */
   nextFileTime(): number {
     const now = (): number => {
       fs.utimesSync(this.root, 0, 0)
       return fs.statSync(this.root).ctimeMs
     }
-    const before = now()
-    while (now() === before);
+    const before = Date.now() + 1
+    while (now() < before);
     return now()
   }
 

@@ -340,6 +340,24 @@ test('a yes holds for the same paths and providers, and never for a stranger', a
   t.deepEqual(await ask({}), ['code', 'outside'])
 })
 
+test('a yes for an unsent file does not cover what the user writes into it later', async (t) => {
+  using machine = new Machine({ '.gitignore': '*.csv\n', 'scores.csv': 'trial' })
+  t.deepEqual(await askedFor(await machine.run([{ 'scores.csv': 'first' }])), { 'scores.csv': ['unsent'] })
+  fs.appendFileSync(join(machine.project, 'scores.csv'), ' and her rows')
+  t.deepEqual(await askedFor(await machine.run([{ 'scores.csv': 'second' }])), { 'scores.csv': ['unsent'] })
+})
+
+test('a directory that the job moved stays whole if it has a file that the job did not get', async (t) => {
+  const before = { '.gitignore': '*.pt\n', 'run/config': 'old', 'run/last/model.pt': 'old', 'run/last/step': '9' }
+  using machine = new Machine(before)
+  const moved = { 'old/config': 'old', 'old/last/step': '9' }
+  const job = await machine.run([{ ...moved, 'swarm-deleted.txt': 'run\nrun/config\nrun/last\nrun/last/step\n' }])
+  t.deepEqual(new Set(Object.values(reasons(machine, await job.apply()))), new Set(['occupied']))
+  t.deepEqual(readTree(machine.project), { ...before, ...moved })
+  fs.renameSync(join(machine.project, 'run/last/model.pt'), join(machine.project, 'run/.DS_Store'))
+  t.deepEqual(reasons(machine, await job.apply()), {})
+})
+
 test('what the job deleted is deleted, if it had got it and the user has not edited it', async (t) => {
   const before = { '.gitignore': 'private\n', private: 'old', 'old/a': 'old', 'old/b': 'old', edited: 'old' }
   using machine = new Machine(before)
@@ -416,18 +434,6 @@ test('a file that unfinished work reads is kept', async (t) => {
   t.deepEqual(readTree(machine.project), { model: 'old', score: 'new' })
 })
 
-test('of two jobs that are applied at once, one wins and the other is kept', async (t) => {
-  using machine = new Machine({ 'mlflow.db': 'old' })
-  const jobs = [await machine.run([{ 'mlflow.db': '0' }]), await machine.run([{ 'mlflow.db': '1' }])]
-  const actions = (await Promise.all(jobs.map(async (job) => await job.apply({ isRequested: false })))).map(
-    ([file]) => file?.action
-  )
-  t.deepEqual(actions.toSorted(), ['keep', 'replace'])
-  t.deepEqual(readTree(machine.project), { 'mlflow.db': String(actions.indexOf('replace')) })
-  for (const job of jobs) await job.undo()
-  t.deepEqual(readTree(machine.project), { 'mlflow.db': 'old' })
-})
-
 test.serial('a full disk changes nothing', async (t) => {
   using machine = new Machine({ a: 'old' })
   const job = await machine.run([{ a: 'new', 'z/large': 'too much' }])
@@ -443,8 +449,8 @@ test.serial('a full disk changes nothing', async (t) => {
 })
 
 test.serial('an apply that dies at any step can be repeated, or undone', async (t) => {
-  const before = { a: 'old', b: 'old', link: '-> a' }
-  const result = { a: 'new', b: 'new', 'c/d': 'new', link: '-> b' }
+  const before = { a: 'old', b: 'old', log: 'one', link: '-> a' }
+  const result = { a: 'new', b: 'new', log: 'one two', 'c/d': 'new', link: '-> b' }
   const calls = [
     'mkdirSync',
     'writeFileSync',

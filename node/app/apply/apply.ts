@@ -1,10 +1,10 @@
 /** Applies a job's result: plans, asks once, and writes. Only the CLI does this, never the node. */
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
-import { addApprovals, addWritten } from './ledger.ts'
+import { addApprovals, addWritten, ledgerStamp, readWritten } from './ledger.ts'
 import { type Decision, isWrite, planApply } from './plan.ts'
-import { type JobRecord, markSettled } from './record.ts'
+import { type JobRecord, markSettled, rootOf } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone, writePlan } from './writer.ts'
 
@@ -19,25 +19,40 @@ export interface ApplyOptions extends ResultToApply {
 }
 
 export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
-  const { dataDir, record, confirm, onWait, signal } = options
-  const plan = planApply(await survey(options))
-  const doubtful = plan.filter(({ questions }) => questions.length > 0)
-  const answer = doubtful.length === 0 || (await confirm(doubtful))
-  signal?.throwIfAborted()
-  const isAgreed = ({ questions }: Decision): boolean =>
-    questions.length === 0 || answer === true || (answer === 'project' && !questions.includes('outside'))
-  const agreed = plan.map(
-    (file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' })
-  )
-  if (agreed.every(({ action }) => action === 'keep')) return agreed
+  const { dataDir, record, onWait, signal } = options
+  const answers = new Map<string, Answer>()
+  const decide = async (): Promise<Decision[]> => await confirmed(planApply(await survey(options)), answers, options)
+  const stamp = ledgerStamp(dataDir, rootOf(record))
+  const early = await decide()
   return await withJournal({ dataDir, job: record.job, onWait }, async (journal) => {
+    // Another job's result may have been applied in the meantime.
+    const plan = ledgerStamp(dataDir, rootOf(record)) === stamp ? early : await decide()
+    if (plan.every(({ action }) => action === 'keep')) return plan
     if (options.doubts.includes('incomplete')) await journal.noteIncomplete(options.folders)
-    const files = await writePlan(agreed, journal, signal)
+    const files = await writePlan(plan, journal, signal)
     await addWritten(dataDir, record, files)
     if (!options.doubts.includes('stranger'))
       await addApprovals(dataDir, record, files.filter(isWrite), options.providers)
     return files
   })
+}
+
+/** Asks what is not in `answers` yet, and keeps the files that get no yes. */
+async function confirmed(
+  plan: readonly Decision[],
+  answers: Map<string, Answer>,
+  { confirm, signal }: ApplyOptions
+): Promise<Decision[]> {
+  const keysOf = ({ path, questions }: Decision): string[] => questions.map((question) => `${question} ${path}`)
+  const doubtful = plan.filter((file) => keysOf(file).some((key) => !answers.has(key)))
+  const answer = doubtful.length === 0 || (await confirm(doubtful))
+  signal?.throwIfAborted()
+  for (const key of doubtful.flatMap(keysOf)) answers.set(key, answer)
+  const isAgreed = (file: Decision): boolean =>
+    keysOf(file).every(
+      (key) => answers.get(key) === true || (answers.get(key) === 'project' && !file.questions.includes('outside'))
+    )
+  return plan.map((file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' }))
 }
 
 export async function undoResult(
@@ -59,4 +74,26 @@ export function isMissed(file: Decision, record: JobRecord): boolean {
   if (file.action !== 'keep') return false
   if (isWithin(file.path, record.project)) return !isStaging(file, record)
   return file.reason !== 'home-hidden' && file.reason !== 'home-library'
+}
+
+/** Whether the project has every change of the job, and has lost none of another job that the user did not give up. */
+export function isComplete(files: readonly Decision[], record: JobRecord, isRequested: boolean): boolean {
+  return !files.some((file) => isMissed(file, record) || (file.rival !== undefined && !isRequested))
+}
+
+/** The files of overlapping jobs that now lie beside this job's version of a file which both wrote, by job. */
+export function remainingOfRivals(
+  dataDir: string,
+  record: JobRecord,
+  files: readonly Decision[]
+): Map<string, string[]> {
+  const replaced = files.filter((file) => file.rival !== undefined && isWrite(file))
+  if (replaced.length === 0) return new Map()
+  const places = new Set(replaced.map(({ rival, path }) => `${rival} ${dirname(path)}`))
+  const own = new Set(files.map(({ path }) => path))
+  const remaining = [...readWritten(dataDir, rootOf(record))].filter(
+    ([path, { job }]) => !own.has(path) && places.has(`${job} ${dirname(path)}`)
+  )
+  const byJob = Map.groupBy(remaining, ([, { job }]) => job)
+  return new Map(Array.from(byJob, ([job, entries]) => [job, entries.map(([path]) => path)]))
 }

@@ -74,6 +74,11 @@ export function isAsSent(sent: Sent, info: Stats, version: string): boolean {
   return withoutCtime(sent.stamp) === withoutCtime(stampOf(info))
 }
 
+/** The size comes second in a stamp. */
+export function sizeOf({ stamp }: Sent): number {
+  return Number(stamp.split(' ')[1])
+}
+
 function baselinesFolder(dataDir: string): string {
   return join(recordsFolder(dataDir), 'baselines')
 }

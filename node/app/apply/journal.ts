@@ -23,6 +23,8 @@ const ChangeSchema = z.object({
   before: z.string(),
   after: z.string(),
   isUndone: z.boolean(),
+  /** Where the job's bytes were appended. `after` is then their digest. */
+  appended: z.object({ at: z.number(), end: z.number() }).optional(),
   /** The mode of a deleted directory. */
   mode: z.number().optional(),
   /** The earlier result that got the replaced file back. See `large-files.ts`. */

@@ -54,13 +54,16 @@ export class LargeFiles {
     return moved !== undefined && this.movedFrom(moved.from) === moved ? moved : undefined
   }
 
-  /** Call it before `path`, which has this version, is replaced. Resolves with whether a result now has the file. */
-  async giveBack(path: string, version: string): Promise<boolean> {
+  /**
+   * Call it before `path`, which has this version, is changed. Resolves with whether a result now has the file.
+   * @param isReplaced false if the project goes on with the same file, so that the result needs a copy
+   */
+  async giveBack(path: string, version: string, isReplaced = true): Promise<boolean> {
     const moved = this.movedTo(path)
     if (moved === undefined) return false
     await replaceInResult(moved.from, async (temporary) => {
       if (moved.version !== version) return fs.symlinkSync(bytesOf(`${path} (overwritten)`), bytesOf(temporary))
-      if (!isNodeWritten(moved.from) && tryLink(path, temporary)) return
+      if (isReplaced && !isNodeWritten(moved.from) && tryLink(path, temporary)) return
       await copy(path, createFile(temporary, moved.mode))
       setTime(temporary, moved.mtimeMs)
     })

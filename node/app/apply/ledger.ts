@@ -6,16 +6,30 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { stampOf, statOf } from '../../files/tree/disk.ts'
 import { type Approval, approvalsOf, type Decision, type Question } from './plan.ts'
-import { type JobRecord, projectPath, recordsFolder, rootOf } from './record.ts'
+import { type JobRecord, openRecords, projectPath, recordsFolder, rootOf } from './record.ts'
 
-const WrittenSchema = z.object({
+const WriterSchema = z.object({
   job: z.string(),
+  appliedAt: z.number(),
+  isAppend: z.boolean().optional()
+})
+
+const WrittenSchema = WriterSchema.extend({
+  appliedAt: z.number().optional(),
+  /** Empty if the job deleted the file. */
   version: z.string(),
   stamp: z.string(),
   /** The version of an earlier job, which `--undo` brings back. */
-  earlier: z.string().optional()
+  earlier: z.string().optional(),
+  /** The overlapping jobs that also appended to this version, or wrote the same. */
+  others: z.array(WriterSchema).optional(),
+  /** Set if the job deleted the file, wrote what the user had in it, or appended to an edit that it had not got. */
+  isNotReturned: z.boolean().optional()
 })
+  // Release 0.9.0 stored only the stamp, which ends with the file's ctime.
+  .transform((entry) => ({ ...entry, appliedAt: entry.appliedAt ?? Number(entry.stamp.split(' ').at(-1)) }))
 
+export type Writer = z.infer<typeof WriterSchema>
 export type Written = z.infer<typeof WrittenSchema>
 
 const FilesSchema = z.array(z.tuple([z.string(), WrittenSchema]))
@@ -24,26 +38,58 @@ const ApprovalsSchema = z.array(
 )
 
 /** By absolute path. Empty if the ledger is damaged, which only causes questions. */
-export function readWritten(dataDir: string, root: string): Map<string, Written> {
+export function readLedger(dataDir: string, root: string): Map<string, Written> {
   return new Map(FilesSchema.safeParse(readJsonSync(projectPath(dataDir, 'written', root))).data)
+}
+
+/** The entries of the files whose content comes from a job. */
+export function readWritten(dataDir: string, root: string, ledger = readLedger(dataDir, root)): Map<string, Written> {
+  return new Map([...ledger].filter(([, { isNotReturned }]) => isNotReturned !== true))
+}
+
+/** Differs after each apply in this project. */
+export function ledgerStamp(dataDir: string, root: string): string {
+  return stampOf(statOf(projectPath(dataDir, 'written', root)))
+}
+
+export function writersOf({ job, appliedAt, isAppend, others = [] }: Written): Writer[] {
+  return [{ job, appliedAt, isAppend }, ...others]
 }
 
 /** The caller holds the lock of `withJournal`. */
 export async function addWritten(dataDir: string, record: JobRecord, files: readonly Decision[]): Promise<void> {
-  const written = new Map<string, Written>()
-  for (const { path, version, action, local } of files) {
-    if (action === 'add' || action === 'replace') {
-      const earlier = local?.isReturned === true ? local.version : undefined
-      written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)), earlier })
-    } else if (action === 'same' && local?.isReturned === true)
-      written.set(path, { job: record.job, version, stamp: stampOf(statOf(path)) })
+  const ledger = readLedger(dataDir, rootOf(record))
+  const open = new Set(openRecords(dataDir, rootOf(record)).map(({ job }) => job))
+  const appliedAt = Date.now()
+  for (const file of files) {
+    const entry = entryFor(file, ledger.get(file.path), record, appliedAt)
+    if (entry !== undefined) ledger.set(file.path, entry)
   }
-  const others = [...readWritten(dataDir, rootOf(record))].filter(([path]) => !written.has(path))
-  const existing = [
-    ...others.filter(([path]) => statOf(path) !== undefined),
-    ...[...written].filter(([, { stamp }]) => stamp !== '')
-  ]
-  await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify(existing))
+  // A deletion matters only to the jobs that overlap with it.
+  const isNeeded = ([path, entry]: [string, Written]): boolean =>
+    entry.appliedAt === appliedAt || (entry.version === '' ? open.has(entry.job) : statOf(path) !== undefined)
+  await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify([...ledger].filter(isNeeded)))
+}
+
+function entryFor(
+  { path, version, action, type, local, append }: Decision,
+  known: Written | undefined,
+  { job, submittedAt }: JobRecord,
+  appliedAt: number
+): Written | undefined {
+  if (action === 'keep') return undefined
+  if (action === 'delete') return { job, appliedAt, version, stamp: '', isNotReturned: true }
+  const stamp = stampOf(statOf(path))
+  const earlier = local?.isReturned === true ? local.version : undefined
+  if (action === 'add' || action === 'replace') return { job, appliedAt, version, stamp, earlier }
+  const before = known?.version === local?.version ? known : undefined
+  const writers = before === undefined ? [] : writersOf(before)
+  const others = writers.filter((writer) => writer.job !== job && writer.appliedAt > submittedAt)
+  if (action === 'append')
+    return { job, appliedAt, isAppend: true, version, stamp, earlier, others, isNotReturned: local?.isEdited }
+  if (before !== undefined && writers.some((writer) => writer.job === job)) return { ...before, stamp }
+  if (local?.version !== version || append !== undefined || (type === 'folder' && !local.isReturned)) return undefined
+  return { job, appliedAt, version, stamp, others, ...(!local.isReturned && { isNotReturned: true }) }
 }
 
 /** Those that hold for each of these providers. */

@@ -1,9 +1,11 @@
 /** Decides what happens to each file of a result. No IO: `survey.ts` gathers the facts. */
 import { dirname, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { type Append, hasArrived } from './appends.ts'
 import { databasePathOf, journalsOf } from './databases.ts'
 import { type EntryType, parentsOf, targetIn } from '../../files/tree/disk.ts'
 import { isCode, isInCache, isLoadedCode, isLoadedSetting } from './loading.ts'
+import type { Overlap } from './overlap.ts'
 import { type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
 /** A file, a link or an empty directory of a member's result. What the job has deleted has no `version` or `from`. */
@@ -30,8 +32,11 @@ export interface Local {
   stamp: string
   /** Whether it has changed since the submission. */
   isChanged: boolean
+  /** Whether the user has changed it since the submission. */
+  isEdited: boolean
   /** Its version in the job's upload, or empty if that is unknown. Undefined if the job did not get it. */
   sentVersion: string | undefined
+  wasSentWithContent: boolean
   isTracked: boolean
   /** Whether an earlier apply has written this version. */
   isReturned: boolean
@@ -45,6 +50,12 @@ export interface Local {
 export interface Facts extends Surroundings {
   returned: readonly Returned[]
   local: ReadonlyMap<string, Local>
+  /** By path, where the job has only appended. */
+  appends: ReadonlyMap<string, Append>
+  /** By path, where an overlapping job has written too. */
+  overlaps: ReadonlyMap<string, Overlap>
+  /** Whether the user has named this job, so that its version may replace that of a later one. */
+  isRequested: boolean
   /** Questions that concern every file. */
   doubts: readonly Doubt[]
   tmp: string
@@ -54,6 +65,8 @@ export interface Facts extends Surroundings {
   approvals: readonly Approval[]
   /** The uploaded files that the user has deleted or renamed since, and that must not come back. */
   removed: ReadonlySet<string>
+  /** The directories that the job has removed, but that hold something here which it did not get. */
+  occupied: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
   pinned: ReadonlySet<string>
   /** The uploaded files with another uploaded name that has not returned. The job had two separate copies. */
@@ -67,12 +80,14 @@ export interface Approval {
 }
 
 export type Doubt = 'stranger' | 'incomplete'
-export type Question = Doubt | 'source' | 'unsent' | 'code' | 'link' | 'hidden' | 'outside'
+export type Question = Doubt | 'overlap' | 'source' | 'unsent' | 'code' | 'link' | 'hidden' | 'outside'
 
 export type KeepReason =
   | ProtectedReason
   | 'changed'
   | 'conflict'
+  | 'overlap'
+  | 'occupied'
   | 'database'
   | 'open'
   | 'pinned'
@@ -86,8 +101,11 @@ export type KeepReason =
 
 export interface Decision extends Returned {
   /** `same`: this machine has it already. `keep`: what is here stays, and the file stays in the result. */
-  action: 'add' | 'replace' | 'delete' | 'same' | 'keep'
+  action: 'add' | 'append' | 'replace' | 'delete' | 'same' | 'keep'
   reason?: KeepReason
+  append?: Append | undefined
+  /** An overlapping job that wrote this path too, so that the project cannot have the changes of both. */
+  rival?: string | undefined
   /** With `same`: whether it gets the time that it has in the result. */
   isTouched?: true
   /** With the reason `failed`: the system's error. */
@@ -163,27 +181,50 @@ function decideEach(facts: Facts): Decision[] {
     .flatMap((versions) => versions.slice(0, 1))
     .map((file): Decision => {
       const local = facts.local.get(file.path)
-      const decision = { ...file, local, questions: [] }
+      const append = facts.appends.get(file.path)
+      const overlap = append === undefined ? facts.overlaps.get(file.path) : undefined
+      const decision = { ...file, local, append, questions: [] }
       if (isConflict(file)) return { ...decision, action: 'keep', reason: 'conflict' }
       if (file.type === 'other') return { ...decision, action: 'keep', reason: 'unsafe' }
-      if (local?.version === file.version) {
+      if (append !== undefined && hasArrived(append)) return { ...decision, action: 'same' }
+      if (isDeletion(file) && local === undefined) return { ...decision, action: 'same', rival: overlap?.job }
+      if (append === undefined && local?.version === file.version) {
         const mayTouch = facts.doubts.length === 0 && protectedReason(file, protection) === undefined
-        return { ...decision, action: 'same', ...(mayTouch && { isTouched: true }) }
+        // Both jobs may have appended the same rows to nothing.
+        const rival = local.type === 'file' && !local.isEmpty && !local.wasSentWithContent ? overlap?.job : undefined
+        return { ...decision, action: 'same', rival, ...(mayTouch && { isTouched: true }) }
       }
       // The job has only touched what the user has edited.
       if (local?.sentVersion === file.version && !local.isReturned && !isDeletion(file))
         return { ...decision, action: 'same' }
       const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
       if (reason !== undefined) return { ...decision, action: 'keep', reason }
-      const open = questionsOf(file, facts).filter((question) => !isApproved(question, file.path))
+      const rival = overlap?.job
+      if (overlap?.isLater === true && !facts.isRequested)
+        return { ...decision, action: 'keep', reason: 'overlap', rival }
+      // The user has not seen the content of an unsent file when she said yes, unless a job wrote it.
+      const open = questionsOf(file, facts).filter(
+        (question) => !isApproved(question, file.path) || (question === 'unsent' && local?.isReturned !== true)
+      )
       return {
         ...decision,
-        action: isDeletion(file) ? 'delete' : local === undefined ? 'add' : 'replace',
-        questions: [...facts.doubts, ...open],
+        action: actionOf(decision),
+        rival,
+        questions: [
+          ...facts.doubts,
+          ...(rival !== undefined && facts.isRequested ? ['overlap' as const] : []),
+          ...open
+        ],
         ...(open.includes('outside') && { place: placeOf(file.path, facts) })
       }
     })
   return withWholeDatabases(plan, facts.local)
+}
+
+function actionOf(file: Omit<Decision, 'action'>): Decision['action'] {
+  if (isDeletion(file)) return 'delete'
+  if (file.local === undefined) return 'add'
+  return file.append === undefined ? 'replace' : 'append'
 }
 
 function isDeletion({ from }: Returned): boolean {
@@ -191,7 +232,7 @@ function isDeletion({ from }: Returned): boolean {
 }
 
 export function isWrite({ action }: Pick<Decision, 'action'>): boolean {
-  return action === 'add' || action === 'replace' || action === 'delete'
+  return action !== 'same' && action !== 'keep'
 }
 
 /**
@@ -233,7 +274,8 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   if (local.type === 'link' && type !== 'link') return 'through-link'
   const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
   if (isOtherType && !isDeletion(file)) return 'other-type'
-  if (local.isChanged) return 'changed'
+  if (local.isEdited && !facts.appends.has(path)) return 'changed'
+  if (isDeletion(file) && [...parentsOf(path), path].some((step) => facts.occupied.has(step))) return 'occupied'
   if (facts.hardLinked.has(path) && !isDeletion(file)) return 'hard-link'
   return facts.pinned.has(path) ? 'pinned' : undefined
 }
@@ -286,6 +328,6 @@ function placeOf(path: string, { local, project, home, tmp }: Facts): string {
 /** What a yes for this file also allows in later results of the same providers. */
 export function approvalsOf({ path, place = path, questions }: Decision): Approval[] {
   return questions
-    .filter((question) => question !== 'stranger' && question !== 'incomplete')
+    .filter((question) => question !== 'stranger' && question !== 'incomplete' && question !== 'overlap')
     .map((question) => ({ question, path: question === 'outside' ? place : path }))
 }

@@ -18,7 +18,7 @@ const MAX_RECENT_JOBS = 5
 const MAX_PACKING_MS = 10 * 60_000
 /** Replaced files can be checkpoints of many gigabytes. */
 export const UNDO_DAYS = 30
-const DAY_MS = 86_400_000
+export const UNDO_MS = UNDO_DAYS * 86_400_000
 
 const JobId = z.string().regex(/^[\w-]+$/)
 const RealPath = z.string().startsWith('/')
@@ -48,6 +48,8 @@ const RecordSchema = z.object({
   pending: z.object({ isYes: z.boolean(), isStrict: z.boolean() }).optional(),
   /** When the result was last applied, undone or left apart. */
   settledAt: z.number().optional(),
+  /** Set if a strict job's result was settled without all of its changes. */
+  isPartial: z.boolean().optional(),
   /** The host of `--on`, or empty. */
   host: z.string()
 })
@@ -116,7 +118,7 @@ export function recentRecords(project: string): JobRecord[] {
 export function removeExpired(folder: string, currentJob: string): void {
   for (const job of statOf(folder) === undefined ? [] : namesIn(folder)) {
     const ageMs = Date.now() - (statOf(join(folder, job))?.mtimeMs ?? Date.now())
-    if (job !== currentJob && ageMs > UNDO_DAYS * DAY_MS) rmSync(join(folder, job), { recursive: true, force: true })
+    if (job !== currentJob && ageMs > UNDO_MS) rmSync(join(folder, job), { recursive: true, force: true })
   }
 }
 

@@ -20,7 +20,7 @@ export type Step = Write & {
 
 export type Outcome = { action: 'keep'; reason: KeepReason; error?: string } | { action: 'same' }
 
-class Skipped extends Error {
+export class Skipped extends Error {
   readonly outcome: Outcome
 
   constructor(reason: KeepReason | 'same') {
@@ -131,7 +131,7 @@ export function databasesOf(steps: readonly Step[]): Set<string> {
   return new Set([...new Set(paths)].filter((path) => startsWith(path, DATABASE_HEADER)))
 }
 
-function outcomeOf(error: unknown): Outcome {
+export function outcomeOf(error: unknown): Outcome {
   if (error instanceof Skipped) return error.outcome
   if (error instanceof LinkAboveError) return { action: 'keep', reason: 'through-link' }
   const { code, message } = error as NodeJS.ErrnoException

@@ -12,9 +12,11 @@ import { readDeleted } from '../../files/transfer/result-notes.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { type Baseline, isAsSent, readBaseline } from './baseline.ts'
+import { type Append, findAppend } from './appends.ts'
+import { type Baseline, isAsSent, readBaseline, sizeOf } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
+  type EntryType,
   hasLinkAbove,
   inodeOf,
   linkVersion,
@@ -30,16 +32,19 @@ import {
 } from '../../files/tree/disk.ts'
 import { Journal } from './journal.ts'
 import { LargeFiles } from './large-files.ts'
-import { readApprovals, readWritten, type Written } from './ledger.ts'
+import { readApprovals, readLedger, readWritten, type Written } from './ledger.ts'
 import { isCode } from './loading.ts'
+import { type Overlap, Overlaps } from './overlap.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
 import { type Doubt, type Facts, foldersAbove, type Local, pathsByType, type Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
-import { type JobRecord, recentJobs, rootOf } from './record.ts'
+import { type JobRecord, recentJobs, rootOf, UNDO_MS } from './record.ts'
 
 const MAX_KEPT_FILE_BYTES = 32 * 1024
 /** The memory for the content of a result's small files. */
 const MAX_KEPT_BYTES = 128 << 20
+/** Python and macOS leave these in a directory that was merely read. */
+const LITTER = ['__pycache__', '.DS_Store']
 
 export interface ResultToApply {
   dataDir: string
@@ -49,7 +54,7 @@ export interface ResultToApply {
   doubts: readonly Doubt[]
   /** The peers that have run the job. */
   providers: readonly string[]
-  /** Whether the user has named this job, so that it may replace what other jobs have returned meanwhile. */
+  /** Whether the user has named this job, so that its version may replace that of a later one. */
   isRequested: boolean
   /** Of some files, finds those that unfinished work reads from this disk. */
   findPinned: (paths: string[]) => Promise<string[]>
@@ -60,11 +65,12 @@ export interface ResultToApply {
 export async function survey(result: ResultToApply): Promise<Facts> {
   const { dataDir, record, folders, doubts, env } = result
   const baseline = readBaseline(dataDir, record.job)
-  const written = readWritten(dataDir, rootOf(record))
+  const ledger = readLedger(dataDir, rootOf(record))
+  const written = readWritten(dataDir, rootOf(record), ledger)
   const returned: Returned[] = []
   for (const folder of folders) {
     for (const file of await returnedIn(folder, result)) returned.push(file)
-    for (const file of await deletedIn(folder, record, baseline)) returned.push(file)
+    for (const file of await deletedIn(folder, record, baseline, ledger)) returned.push(file)
   }
   const journal = new Journal(dataDir, record.job)
   // A provider that could not pack its files returns none, which does not show that the job has deleted them.
@@ -74,7 +80,14 @@ export async function survey(result: ResultToApply): Promise<Facts> {
   }
   const local = await localEntries(returned, result, baseline, written, journal)
   const existing = returned.flatMap(({ path }) => (local.get(path)?.type === 'file' ? path : []))
-  const isRemoved = ({ path, type }: Returned): boolean => type !== 'folder' && baseline.has(path) && !local.has(path)
+  const others = new Overlaps(dataDir, record, ledger)
+  const overlaps = new Map<string, Overlap>()
+  for (const { path } of returned) {
+    const overlap = others.at(path, local)
+    if (overlap !== undefined) overlaps.set(path, overlap)
+  }
+  const isRemoved = ({ path, type }: Returned): boolean =>
+    type !== 'folder' && baseline.has(path) && !local.has(path) && ledger.get(path)?.version !== ''
   const searchPath = [record.searchPath, env['PATH'] ?? '']
     .flatMap((variable) => variable.split(delimiter))
     // These mean whichever directory the user is in.
@@ -89,14 +102,60 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     markers: markersOf(returned, local),
     returned: await datedBeforeEdits(returned, record, baseline),
     local,
+    appends: await appendsOf(returned, record, { baseline, local, overlaps, written, journal }),
+    overlaps,
+    isRequested: result.isRequested,
     doubts,
     tmp: record.tmp,
     codeFolders: codeFoldersOf(local, record, written),
     approvals: readApprovals(dataDir, record, result.providers),
     removed: new Set(result.isRequested ? [] : returned.flatMap((file) => (isRemoved(file) ? file.path : []))),
+    occupied: occupiedOf(returned),
     pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing)),
     hardLinked: hardLinkedOf(existing, baseline)
   }
+}
+
+interface Known extends Pick<Facts, 'local' | 'overlaps'> {
+  baseline: Baseline
+  written: ReadonlyMap<string, Written>
+  journal: Journal
+}
+
+async function appendsOf(
+  returned: readonly Returned[],
+  { submittedAt, settledAt }: JobRecord,
+  { baseline, local, overlaps, written, journal }: Known
+): Promise<Map<string, Append>> {
+  const appends = new Map<string, Append>()
+  // Without its journal, nothing shows that the job's rows have arrived.
+  if (settledAt !== undefined && Date.now() - submittedAt > UNDO_MS) return appends
+  for (const file of returned) {
+    const { path } = file
+    const sent = baseline.get(path)
+    const here = local.get(path)
+    if (sent === undefined || file.type !== 'file' || file.from === '' || here?.type !== 'file') continue
+    if (local.get(databasePathOf(path))?.isDatabase === true || overlaps.get(path)?.isRewrittenLater === true) continue
+    // The user has copied the job's version, or made it here too.
+    if (here.version === file.version && !overlaps.has(path)) continue
+    // Two jobs may write a large file anew, with the same beginning.
+    if (sent.version === undefined && here.isChanged && here.isReturned && written.get(path)?.isAppend !== true)
+      continue
+    const change = journal.changeAt(path)
+    const append = await findAppend(file, sent, change?.isUndone === false ? change : undefined).catch(() => undefined)
+    if (append !== undefined) appends.set(path, append)
+  }
+  return appends
+}
+
+/** Also the removed directories above them, since a directory moves as a whole. */
+function occupiedOf(returned: readonly Returned[]): Set<string> {
+  const deletions = returned.filter(({ from }) => from === '')
+  const deleted = new Set(deletions.map(({ path }) => path))
+  const hasMore = ({ path, type }: Returned): boolean =>
+    type === 'folder' && namesIn(path).some((name) => !deleted.has(join(path, name)) && !LITTER.includes(name))
+  const steps = deletions.filter(hasMore).flatMap(({ path }) => [...parentsOf(path), path])
+  return new Set(steps.filter((step) => deleted.has(step)))
 }
 
 function hardLinkedOf(returned: readonly string[], baseline: Baseline): Set<string> {
@@ -157,13 +216,22 @@ async function readReturned(
 }
 
 /** A job can delete only what it has got. Behind a link, the same path is another file. */
-async function deletedIn(folder: string, { workingDir }: JobRecord, baseline: Baseline): Promise<Returned[]> {
+async function deletedIn(
+  folder: string,
+  { job, workingDir }: JobRecord,
+  baseline: Baseline,
+  ledger: ReadonlyMap<string, Written>
+): Promise<Returned[]> {
   return (await readDeleted(folder)).flatMap((name) => {
     const path = resolve(workingDir, name)
     const info = baseline.has(path) && !hasLinkAbove(path) ? statOf(path) : undefined
+    const wasFolder = baseline.get(path)?.version === 'folder'
+    const entry = ledger.get(path)
+    // Two jobs may have taken the same file from a directory of tasks.
+    if (info === undefined && baseline.has(path) && !wasFolder && entry?.version === '' && entry.job !== job)
+      return deletionOf(path, 'file')
     // An earlier apply has already changed its type.
-    const isRetyped = info?.isDirectory() !== (baseline.get(path)?.version === 'folder')
-    return info === undefined || isRetyped ? [] : deletionOf(path, info)
+    return info?.isDirectory() === wasFolder ? deletionOf(path, typeOf(info)) : []
   })
 }
 
@@ -172,12 +240,12 @@ function deletedSinceBackup(returned: readonly Returned[], journal: Journal, { p
   const { files, folders } = pathsByType(returned)
   return journal.changes.flatMap(({ path, before }) => {
     const info = before === '' && isWithin(path, project) && !hasLinkAbove(path) ? statOf(path) : undefined
-    return info === undefined || (info.isDirectory() ? folders : files).has(path) ? [] : deletionOf(path, info)
+    return info === undefined || (info.isDirectory() ? folders : files).has(path) ? [] : deletionOf(path, typeOf(info))
   })
 }
 
-function deletionOf(path: string, info: Stats): Returned {
-  return { path, from: '', type: typeOf(info), version: '', mode: 0, mtimeMs: 0 }
+function deletionOf(path: string, type: EntryType): Returned {
+  return { path, from: '', type, version: '', mode: 0, mtimeMs: 0 }
 }
 
 /** A later job has done the work since the backup again, so the newer files would repeat it. */
@@ -227,7 +295,7 @@ async function returnedLinkVersion(from: string, name: string, places: Places, r
 
 async function localEntries(
   returned: readonly Returned[],
-  { record, isRequested, signal }: ResultToApply,
+  { record, signal }: ResultToApply,
   baseline: Baseline,
   written: ReadonlyMap<string, Written>,
   journal: Journal
@@ -246,11 +314,14 @@ async function localEntries(
     const isAsSubmitted = sent === undefined ? info.ctimeMs <= record.submittedAt : isAsSent(sent, info, version)
     const isRestored = change?.before === version
     const isFile = !info.isDirectory()
+    const isChanged = isFile && !isAsSubmitted && !isRestored
     return {
       type: version === 'unreadable' ? 'other' : typeOf(info),
       version,
       stamp,
-      isChanged: isFile && !isAsSubmitted && !isRestored && !(isReturned && isRequested),
+      isChanged,
+      isEdited: isChanged && !isReturned,
+      wasSentWithContent: sent !== undefined && sizeOf(sent) > 0,
       sentVersion: sent && (sent.version ?? ''),
       isTracked: isFile && isWithin(path, record.project) && (await tracked.has(relative(record.project, path))),
       isReturned,

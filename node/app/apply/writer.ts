@@ -5,6 +5,8 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { hasLinkAbove, inodeOf, parentsOf, stampOf, statOf, targetIn, versionOf } from '../../files/tree/disk.ts'
 import { createFile, removeLeftover, setTime, syncPaths } from '../../files/tree/writer.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { writeAppends } from './append-writer.ts'
+import { undoAppend } from './appends.ts'
 import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
 import type { Change, Journal } from './journal.ts'
 import { isLarge, isSameFile, type LargeFiles, stageFile, tryLink } from './large-files.ts'
@@ -18,7 +20,7 @@ export async function writePlan(
   journal: Journal,
   signal?: AbortSignal
 ): Promise<Decision[]> {
-  const writes = plan.filter(isWrite)
+  const writes = plan.filter((file) => isWrite(file) && file.action !== 'append')
   const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
   const folders = foldersOf(writes, deleted)
   const times = timesOf(plan, folders, journal)
@@ -61,8 +63,9 @@ export async function writePlan(
   for (const path of saved.filter((each) => made.has(each)))
     if (journal.changeAt(path)?.returnedTo !== undefined || isLarge(statOf(journal.savedPath(path))))
       await large.keepOnly(path, journal.savedPath(path))
+  const appended = await writeAppends(plan, times, journal, large)
   await finishUnchanged(plan, times, journal, large)
-  return plan.map((file) => ({ ...file, ...outcomes.get(steps.get(file) as Step) }))
+  return plan.map((file) => ({ ...file, ...(appended.get(file) ?? outcomes.get(steps.get(file) as Step)) }))
 }
 
 /** A result that follows the job's own backup is undone with it, in one step. */
@@ -162,7 +165,8 @@ function changesOf(steps: readonly Step[], journal: Journal, large: LargeFiles):
     const earlier = changes.get(path) ?? journal.changeAt(path)
     const moved = large.movedTo(path)
     // If the user has deleted an applied file, undoing still leads back to the one that it replaced.
-    if (found.version === '' && earlier?.isUndone === false) changes.set(path, { ...earlier, after: version })
+    if (found.version === '' && earlier?.isUndone === false && earlier.appended === undefined)
+      changes.set(path, { ...earlier, after: version })
     else
       changes.set(path, {
         path,
@@ -215,7 +219,7 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
   const removed = new Set<string>()
   let steps: Step[] = []
   for (const change of changes) {
-    const { path, before, after } = change
+    const { path, before, after, appended } = change
     const isFreed = parentsOf(path).some((parent) => removed.has(parent))
     if (!isDryRun) removeLeftover(journal.stagingPath(path))
     const info = isFreed ? undefined : statOf(path)
@@ -223,7 +227,11 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
     let version = isBehindLink ? 'unknown' : ''
     if (info !== undefined && !isBehindLink) version = await versionOf(path, info).catch(() => 'unreadable')
     if (version === before) continue
-    if (version !== after && version !== '') {
+    if (appended !== undefined && (await undoAppend(change, appended, isDryRun).catch(() => false))) {
+      undone.set(path, { action: 'restore' })
+      continue
+    }
+    if (appended !== undefined || (version !== after && version !== '')) {
       undone.set(path, { action: 'keep', reason: isBehindLink ? 'through-link' : 'changed' })
       continue
     }

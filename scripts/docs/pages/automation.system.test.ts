@@ -46,7 +46,11 @@ page('docs/start/overnight.md', {
     const files = { 'train.py': TRAIN, 'steps.yaml': STEPS, 'trial.py': TRIAL, 'study.yaml': STUDY }
     for (const [name, text] of Object.entries(files)) at().save(name, text)
   },
-  before: { 'swarm ps': async ({ at }) => await at().run('for seed in 1 2 3; do swarm job wait seed-$seed; done') },
+  before: {
+    // The runs write the same file, which gives 125.
+    'swarm ps': async ({ at }) =>
+      await at().run('for seed in 1 2 3; do swarm job wait seed-$seed || [ $? = 125 ]; done')
+  },
   after: async ({ at, t }) =>
     t.is((await at().type('cat swarm-results/seed-*/*/model.txt')).output.trim(), 'trained'.repeat(3))
 })

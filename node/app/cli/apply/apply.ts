@@ -5,12 +5,12 @@ import { omitUndefined } from '../../../core/given.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import { type Apart, whyApart } from '../../apply/apart.ts'
-import { type Answer, applyResult, isMissed, isStaging } from '../../apply/apply.ts'
+import { type Answer, applyResult, isComplete, isMissed, isStaging, remainingOfRivals } from '../../apply/apply.ts'
+import { hasSwitchedBranch } from '../../apply/branch.ts'
 import { noteUnresumable } from '../../apply/incomplete.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { type Decision, isWrite, type KeepReason, planApply, type Question } from '../../apply/plan.ts'
-import { applyCommand, type JobRecord, markSettled } from '../../apply/record.ts'
+import { applyCommand, type JobRecord, markSettled, readRecord } from '../../apply/record.ts'
 import { survey } from '../../apply/survey.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -23,6 +23,8 @@ import {
   printChanges,
   printDone,
   printKept,
+  printOverlaps,
+  printRemaining,
   printWhereCommits,
   printWhereKept,
   questionLines
@@ -52,13 +54,13 @@ export interface ApplyRequest {
 
 /** `--json` prints this. */
 export interface Applied {
-  /** False if the result is incomplete, or if a file that the local run would have left was not applied. */
+  /** False if the result is incomplete, or if the project lacks a change of this job or of one that it replaces. */
   complete: boolean
-  files: Array<Pick<Decision, 'path' | 'from' | 'type' | 'action' | 'reason' | 'error' | 'questions'>>
+  files: Array<Pick<Decision, 'path' | 'from' | 'type' | 'action' | 'reason' | 'error' | 'rival' | 'questions'>>
   /** The uploaded files that the job deleted, relative to its working directory. */
   deleted: string[]
-  /** Set if nothing was applied, which is no failure. */
-  apart?: Apart
+  /** Set if nothing was applied. */
+  apart?: { reason: 'branch' }
 }
 
 /** @throws CliError */
@@ -70,12 +72,11 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
       `move the project back, or copy the files from ${record.output}`
     )
   const { result, ...found } = await localResult(client, record, view)
-  const apart = request.isRequested ? undefined : await whyApart(request.dataDir, record, found.folders)
   const isWhole = !found.doubts.includes('incomplete') || isWholeAfterCrash(result, view)
-  if (apart !== undefined) {
-    await markSettled(request.dataDir, record)
-    printApart((request.terminal ?? output).err, apart, record)
-    return { result, complete: isWhole, files: [], deleted: [], apart }
+  if (!request.isRequested && (await staysApart(request, found))) {
+    await settle(request, false)
+    printApart((request.terminal ?? output).err, record)
+    return { result, complete: false, files: [], deleted: [], apart: { reason: 'branch' } }
   }
   // A script that repeats `swarm run --yes` resumes from a backup, as it would from the files of a crashed local run.
   const isResumed = record.pending?.isYes === true && isWholeBackup(result)
@@ -92,21 +93,33 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
   // The next job must not start from older files, unless the user has edited or declined the new ones.
   const isDue = ({ path, reason }: Decision): boolean =>
     isWithin(path, record.project) && (PASSING.includes(reason) || (reason === 'unconfirmed' && answer === undefined))
-  if (!isDryRun && !(record.pending?.isStrict === true && files.some(isDue))) await markSettled(request.dataDir, record)
   const isWanted = ({ path }: Decision): boolean => answer !== 'project' || isWithin(path, record.project)
+  const complete = isWhole && isComplete(files.filter(isWanted), record, request.isRequested)
+  if (!isDryRun && !(record.pending?.isStrict === true && files.some(isDue))) await settle(request, complete)
   return {
     result,
-    complete: isWhole && !files.some((file) => isWanted(file) && isMissed(file, record)),
-    files: files.map(({ path, from, type, action, reason, error, questions }) => ({
+    complete,
+    files: files.map(({ path, from, type, action, reason, error, rival, questions }) => ({
       path,
       from,
       type,
       action,
-      ...omitUndefined({ reason, error }),
+      ...omitUndefined({ reason, error, rival }),
       questions
     })),
     deleted: files.flatMap(({ path, from }) => (from === '' ? relative(record.workingDir, path) : []))
   }
+}
+
+/** After a checkout, a result that would change anything waits for `swarm job apply`. */
+async function staysApart(request: ApplyRequest, found: Omit<LocalResult, 'result'>): Promise<boolean> {
+  if (!(await hasSwitchedBranch(request.dataDir, request.record))) return false
+  const plan = await decisionsOf({ ...request, isDryRun: true }, found, async () => false)
+  return plan.some((file) => isWrite(file) || isMissed(file, request.record))
+}
+
+async function settle({ dataDir, record }: ApplyRequest, isComplete: boolean): Promise<void> {
+  await markSettled(dataDir, { ...record, isPartial: !isComplete && (record.pending?.isStrict ?? record.isPartial) })
 }
 
 async function decisionsOf(
@@ -155,11 +168,14 @@ async function answerFor(request: ApplyRequest, files: readonly Decision[]): Pro
   return await askConsent<Answer>(terminal.err, question, choices, false, signal)
 }
 
-function printApplied({ record, output, terminal = output }: ApplyRequest, files: readonly Decision[]): void {
+function printApplied(request: ApplyRequest, files: readonly Decision[]): void {
+  const { dataDir, record, output, terminal = output } = request
   const command = applyCommand(record)
   printDone(output.err, files, record)
-  if (files.some(({ action }) => action === 'replace' || action === 'delete'))
+  if (files.some((file) => isWrite(file) && file.action !== 'add'))
     output.err.line(output.err.colors.dim(`undo: ${command} --undo`))
+  if (!request.isRequested) printOverlaps(terminal.err, files, record, (job) => readRecord(dataDir, job))
+  for (const [job, paths] of remainingOfRivals(dataDir, record, files)) printRemaining(terminal.err, job, paths, record)
   printKept(terminal.err, 'not applied', files, record)
   const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
   if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)

@@ -1,13 +1,12 @@
 /** Applies a result without `swarm job apply`: when the user has watched its job end, or submits her next one. */
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { NodeErrorCode } from '../../../core/errors.ts'
 import { someNames } from '../../../core/text/some-names.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
-import { statOf } from '../../../files/tree/disk.ts'
+import { namesIn, statOf } from '../../../files/tree/disk.ts'
 import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { membersOf } from '../../apply/apart.ts'
 import { forgetUnresumable, readUnresumable } from '../../apply/incomplete.ts'
 import type { Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
@@ -36,17 +35,25 @@ type NewWork = Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 's
 export type ApplyReport = Applied | { complete: false; error: ErrorReport }
 
 export interface PendingResult {
-  record: JobRecord
+  /** Whether a result that is not applied as a whole is a failure. */
+  isStrict: boolean
   /** Applies the result of the ended job, and prints what it did. Undefined if the job never ran. */
   apply: (view: JobView) => Promise<ApplyReport | undefined>
 }
 
-/** Undefined unless the job's result is still to be applied. */
+/** Undefined unless the job's result is still to be applied, or has been applied only in part. */
 export function pendingResult(context: Context, record: JobRecord | undefined): PendingResult | undefined {
+  if (record?.isPartial === true) return { isStrict: true, apply: async () => reportPartial(context, record) }
   if (record?.pending === undefined) return undefined
   // Loading takes a while, which passes unnoticed while the job runs.
   import('./apply.ts').catch(() => {})
-  return { record, apply: async (view) => await applyPending(context, record, view) }
+  return { isStrict: record.pending.isStrict, apply: async (view) => await applyPending(context, record, view) }
+}
+
+function reportPartial({ output, terminal = output }: Context, record: JobRecord): ApplyReport {
+  const command = `${applyCommand(record)} --dry-run`
+  warn(terminal.err, `this result was not applied as a whole; see what differs now: ${command}`)
+  return { complete: false, files: [], deleted: [] }
 }
 
 async function applyPending(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
@@ -118,9 +125,6 @@ async function applyEnded(
     node,
     terminal
   )
-  // Each of a sweep's results must be here before one is compared with the others.
-  for (const { client, view } of ended)
-    await responseJson(client.jobs[':job'].result.$post({ param: { job: view.job }, json: {} })).catch(() => {})
   using interrupt = listenForInterrupt()
   for (const { client, record, view } of ended) {
     const isPending = (): boolean => readRecord(node.dataDir, record.job)?.pending !== undefined
@@ -144,8 +148,7 @@ async function nameFinished(
 ): Promise<void> {
   const own = pending
     .filter(
-      (record) =>
-        record.host === (invocation.env['SWARM_ON'] ?? '') && (record.host !== '' || membersOf(record).length > 0)
+      (record) => record.host === (invocation.env['SWARM_ON'] ?? '') && (record.host !== '' || hasResultHere(record))
     )
     .slice(0, MAX_NAMED_JOBS)
   const ended = await endedJobs(own, async () => await ensureNode(node, invocation), node, terminal)
@@ -153,6 +156,11 @@ async function nameFinished(
   if (records[0] === undefined) return
   const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
   terminal.err.line(`this starts without the files of ${names}; to apply a result: ${applyCommand(records[0])}`)
+}
+
+function hasResultHere({ output }: JobRecord): boolean {
+  const names = statOf(output)?.isDirectory() === true ? namesIn(output) : []
+  return names.some((name) => statOf(join(output, name))?.isDirectory())
 }
 
 interface Ended {

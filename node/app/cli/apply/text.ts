@@ -3,7 +3,6 @@ import { dirname, join, relative } from 'node:path'
 import { fittingNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import type { Apart } from '../../apply/apart.ts'
 import type { Decision, KeepReason, Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord } from '../../apply/record.ts'
 import type { Undone } from '../../apply/writer.ts'
@@ -26,6 +25,8 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   open: 'a program here has its SQLite database open',
   pinned: 'unfinished work still reads it',
   conflict: 'the providers returned different versions',
+  overlap: 'a job that was submitted later also wrote it',
+  occupied: 'the job moved or removed a directory that has other files here',
   'through-link': 'it would be written through a link',
   'other-type': 'one side has a directory where the other has a file',
   'hard-link': 'it has a hard link here, which the job got as a separate file. Use a symlink',
@@ -38,12 +39,22 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
 const QUESTIONS: Readonly<Record<Question, string>> = {
   stranger: "comes from a stranger's machine",
   incomplete: 'is incomplete',
-  source: 'replaces or deletes your files',
+  overlap: 'replaces what an overlapping job wrote',
+  source: 'changes or deletes your files',
   unsent: 'replaces unsent files (--include sends them)',
   code: 'writes code',
   link: 'links to your files',
   hidden: 'writes hidden files, which may be settings',
   outside: 'writes outside the project'
+}
+
+const VERBS = {
+  add: 'added',
+  append: 'appended to',
+  replace: 'replaced',
+  delete: 'deleted',
+  restore: 'restored',
+  remove: 'removed'
 }
 
 type Outcome = Pick<Undone, 'path' | 'reason' | 'error'> & { action: string; questions?: readonly Question[] }
@@ -90,8 +101,7 @@ export function printChanges(out: Sink, files: readonly Outcome[], record: JobRe
 
 /** One line for each action that was done, such as `added 2 files: a, b`. */
 export function printDone(err: Sink, files: readonly Outcome[], record: JobRecord): void {
-  const verbs = { add: 'added', replace: 'replaced', delete: 'deleted', restore: 'restored', remove: 'removed' }
-  for (const [action, verb] of Object.entries(verbs)) {
+  for (const [action, verb] of Object.entries(VERBS)) {
     const paths = files.flatMap((file) => (file.action === action ? file.path : []))
     if (paths.length > 0) err.line(`${verb} ${count(paths.length, 'file')}: ${listOf(paths, record)}`)
   }
@@ -120,11 +130,32 @@ export function printWhereKept(err: Sink, { output }: JobRecord, command: string
   err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(output))}${advice}`)
 }
 
-export function printApart(err: Sink, apart: Apart, record: JobRecord): void {
-  const reason =
-    apart.reason === 'branch'
-      ? 'the git branch has changed since the submission'
-      : `${apart.job}, which overlapped with it, also wrote ${shownPath(apart.path, record)}`
-  err.line(`${err.colors.yellow(`the result stays in ${plain(shortPath(record.output))}, because`)} ${reason}`)
+/** Names the files that an overlapping job wrote too, and where each job's version is. */
+export function printOverlaps(
+  err: Sink,
+  files: readonly Decision[],
+  record: JobRecord,
+  recordOf: (job: string) => JobRecord | undefined
+): void {
+  const decided = files.filter(({ action, reason }) => action !== 'keep' || reason === 'overlap')
+  for (const [job, group] of Map.groupBy(decided, ({ rival }) => rival)) {
+    if (job === undefined) continue
+    const paths = group.map(({ path }) => path)
+    const other = recordOf(job)
+    const places = [record, other].flatMap((each) => (each === undefined ? [] : plain(shortPath(each.output))))
+    const isEarlier = (other?.submittedAt ?? 0) <= record.submittedAt
+    err.line(`${err.colors.yellow(`${job} overlapped with this job, and also wrote:`)} ${listOf(paths, record)}`)
+    const outcome = `the project has the version of ${isEarlier ? 'this job' : job}, which was submitted later`
+    err.line(`${err.colors.dim('→')} ${outcome}; both are in ${places.join(' and ')}`)
+  }
+}
+
+export function printRemaining(err: Sink, job: string, paths: readonly string[], record: JobRecord): void {
+  err.line(`${err.colors.yellow(`the same directories still have files of ${job}:`)} ${listOf(paths, record)}`)
+}
+
+export function printApart(err: Sink, record: JobRecord): void {
+  const start = err.colors.yellow(`the result stays in ${plain(shortPath(record.output))}, because`)
+  err.line(`${start} a git checkout has changed the job's files since the submission`)
   err.line(`${err.colors.dim('→')} to put it into the project: ${applyCommand(record)}`)
 }

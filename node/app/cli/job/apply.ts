@@ -86,6 +86,7 @@ async function undo({ flags, output }: Invocation<ApplyFlags>, dataDir: string, 
   if (complete) forgetUnresumable(dataDir, record)
   printDone(err, files, record)
   printKept(err, 'not undone', files, record)
-  if (!complete) err.line(`${err.colors.dim('→')} move your version away, and repeat this command`)
+  if (!complete)
+    err.line(`${err.colors.dim('→')} undo later jobs first, or move your version away, and repeat this command`)
   return exitCode
 }

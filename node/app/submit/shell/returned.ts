@@ -6,7 +6,7 @@ import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import { namesIn, parentsOf, stampOf, statOf, versionOf } from '../../../files/tree/disk.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import { readWritten } from '../../apply/ledger.ts'
+import { readWritten, writersOf } from '../../apply/ledger.ts'
 import { readRecord } from '../../apply/record.ts'
 import { type Audience, covers } from './consent.ts'
 import type { ShellProject } from './missing.ts'
@@ -36,7 +36,7 @@ export async function findReturned(
   const written = readWritten(dataDir, root)
   if (written.size === 0) return found
   const audience = await audienceOf()
-  const jobs = new Set(Array.from(written.values(), ({ job }) => job))
+  const jobs = new Set([...written.values()].flatMap(writersOf).map(({ job }) => job))
   for (const job of jobs) {
     const earlier = readRecord(dataDir, job)?.audience
     if (earlier === undefined || !covers(earlier, audience)) jobs.delete(job)
@@ -58,7 +58,7 @@ export async function findReturned(
     const own = written.get(path)
     if (info === undefined || (own === undefined && !folders.has(path))) return undefined
     if (!info.isDirectory()) {
-      if (own === undefined || !jobs.has(own.job)) return undefined
+      if (own === undefined || !writersOf(own).every(({ job }) => jobs.has(job))) return undefined
       const isIntact = own.stamp === stampOf(info) || [own.version, own.earlier].includes(await versionOf(path, info))
       return isIntact ? info.size : undefined
     }

@@ -166,7 +166,7 @@ async function finish(options: WatchOptions, view: JobView, wasCanceledAsUnreach
   await printEnd({ ...options, namesFiles: false }, end)
   const applied = await pending.apply(end.view)
   // If the job failed, its own exit code takes precedence.
-  if (applied?.complete === false && pending.record.pending?.isStrict === true && end.exitCode === ExitCode.ok) {
+  if (applied?.complete === false && pending.isStrict && end.exitCode === ExitCode.ok) {
     end.exitCode = ExitCode.badResult
     end.exit = exitCodeName(ExitCode.badResult)
   }
