@@ -35,7 +35,8 @@ test(`${NEEDS} without Landlock, a pod serves only its owner`, async (t) => {
   t.like(await lab.run('true'), { code: 0 })
   const { code, stderr } = await friend.swarm('run', '-y', '--', 'true')
   t.not(code, 0)
-  t.regex(stderr, /1 seen/)
+  // The friend asks the laptop and the pod, which shows its advert only to those whom it serves.
+  t.regex(stderr, /0 seen → 0 match → 2 asked/)
 })
 
 test(`${NEEDS} privileged pods with a CPU limit run a job together in the full sandbox`, async (t) => {
