@@ -14,7 +14,7 @@ import { advertBody } from '../../../protocol/advert/_adverts.ts'
 import { messageTypeId } from '../../../protocol/messages/codec.ts'
 import { sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import { Running } from '../../local/_running.ts'
-import { ENVIRONMENT, Stage } from '../../local/_stage.ts'
+import { Stage, test as withRoot } from '../../local/_stage.ts'
 import type { NodePlan } from '../../local/plan.ts'
 
 const HERE = import.meta.dirname
@@ -23,9 +23,10 @@ const MAX_OFFERS = 30
 
 // fastecdsa, which py-libp2p depends on, is built from source.
 const canBuild = !(await execa('cc', ['-E', '-'], { input: '#include <gmp.h>', reject: false })).failed
-const canRun = canBuild && ENVIRONMENT !== undefined
+// Only a provider with the full sandbox serves everybody, and so stores its advert in the DHT.
+const canRun = canBuild && withRoot === ava.serial
 const test = canRun ? ava.serial : ava.serial.skip
-const NEEDS = '[needs Ray, gcc, libgmp-dev]'
+const NEEDS = '[needs root, WireGuard, Ray, gcc, libgmp-dev]'
 
 let generated = ''
 const env = { ...process.env, PYTHONDONTWRITEBYTECODE: '1', PYTHONPATH: '' }
@@ -53,7 +54,6 @@ for (const secret of [undefined, newSecret()]) {
       providers: 1,
       requesters: 1,
       isLoopback: true,
-      sandbox: 'process',
       env: () => ({ SWARM_NETWORK: NETWORK }),
       prepare
     })
