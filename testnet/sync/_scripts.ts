@@ -24,7 +24,8 @@ export const HELPERS = `
 import copy, hashlib, json, os, signal, sys, time, torch, torch.distributed as dist
 from torch import nn
 from torch.nn.parallel import DistributedDataParallel as DDP
-def result(value): print("\\nRESULT", json.dumps(value))
+# One write, since a thread of Swarm may print a warning at any time.
+def result(value): print(f"\\nRESULT {json.dumps(value)}\\n", end="")
 def digest(tensors): return hashlib.sha256(repr([each.tolist() for each in tensors]).encode()).hexdigest()[:12]
 def die(): os.kill(os.getpid(), signal.SIGKILL)
 `
