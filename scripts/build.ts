@@ -64,6 +64,8 @@ const UNUSED_FILES = [
   // Documentation.
   'node_modules/**/{CHANGELOG.md,typedoc-urls.json}',
   'node_modules/pino/docs',
+  // The Brotli encoder, which reading fonts does not need, and a second copy of embedded WebAssembly.
+  'node_modules/{brotli,@chainsafe/as-sha256}/build',
   // Sources and tests.
   'node_modules/{zod,micro-eth-signer,micro-packed}/src',
   'node_modules/**/@noble/*/src',
