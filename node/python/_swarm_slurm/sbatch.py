@@ -117,7 +117,8 @@ def log_file(pattern: str) -> Path:
     # The cluster's own directories do not exist here.
     path = Path(path.name) if path.is_absolute() or ".." in path.parts else path
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(b"")
+    if os.environ.get("SLURM_OPEN_MODE") != "a":
+        path.write_bytes(b"")
     return path
 
 

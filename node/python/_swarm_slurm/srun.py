@@ -122,7 +122,8 @@ def open_outputs(options: argparse.Namespace, env: dict[str, str], held: ExitSta
         if pattern in (None, "all"):
             return default
         path = Path(os.devnull if pattern == "none" else file_name(str(pattern), env))
-        path.write_bytes(b"")
+        if options.open_mode not in ("append", "a"):
+            path.write_bytes(b"")
         return held.enter_context(path.open("ab"))
 
     return [target(options.output, sys.stdout.buffer), target(options.error or options.output, sys.stderr.buffer)]

@@ -47,6 +47,7 @@ def read_options(words: list[str]) -> argparse.Namespace:
     parser.add_argument("-i", "--input", choices=["all", "none"])
     parser.add_argument("-m", "--distribution", choices=["block", "block:block", "block:cyclic"])
     parser.add_argument("--gpu-bind", choices=["none"])
+    parser.add_argument("--open-mode", choices=["append", "truncate"], default=os.environ.get("SLURM_OPEN_MODE"))
     parser.add_argument("--export", default="ALL")
     parser.add_argument("argv", nargs=argparse.REMAINDER)
     options = parser.parse_args(words)

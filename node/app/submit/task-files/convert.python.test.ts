@@ -318,6 +318,18 @@ test('Slurm: --signal takes names and numbers, and needs a provider that sends i
   t.false(hasSlurmSignal(readJobFile(printed(converted(t, '#SBATCH -o log')), {}).command ?? []))
 })
 
+for (const [mode, stepOption, log, stepLog] of [
+  ['append', '', 'run\nrun\n', 'step\nstep\n'],
+  ['append', '--open-mode=truncate', 'run\nrun\n', 'step\n'],
+  ['truncate', '--open-mode=append', 'run\n', 'step\nstep\n']
+])
+  test(`Slurm: the logs of two runs follow --open-mode=${mode}, and srun ${stepOption}`, async (t) => {
+    const task = converted(t, `#SBATCH -o log --open-mode=${mode}\necho run; srun ${stepOption} -o step echo step`)
+    for (const _ of ['once', 'again']) t.like(await run(task), [{ exitCode: 0 }])
+    const read = (name: string): string => readFileSync(join(`${task.file}.shared`, name), 'utf8')
+    t.deepEqual(['log', 'step'].map(read), [log, stepLog])
+  })
+
 /** Prints 143 if the signal has spared its child. */
 const SAVING = `sh -c 'trap : USR1; sleep 200 & wait; kill $!; wait $!; echo $?'`
 

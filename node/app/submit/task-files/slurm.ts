@@ -16,13 +16,13 @@ type Variables = Record<string, string | number | undefined>
 
 const CONVERTED_OPTIONS =
   splitWords(`job-name nodes ntasks ntasks-per-node cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu
-  gres gpus gpus-per-node gpus-per-task time array chdir export output error input dependency signal`)
+  gres gpus gpus-per-node gpus-per-task time array chdir export output error input open-mode dependency signal`)
 const UNCONVERTED_OPTIONS: UnconvertedFieldRules = {
   ignored:
     splitWords(`account partition qos constraint prefer reservation clusters nodelist exclude licenses comment wckey
     mail-type mail-user exclusive oversubscribe overcommit requeue no-requeue no-kill nice priority tmp hint
     threads-per-core cores-per-socket sockets-per-node ntasks-per-core ntasks-per-socket mem-bind gres-flags switches
-    contiguous network open-mode time-min wait wait-all-nodes parsable quiet verbose profile get-user-env`),
+    contiguous network time-min wait wait-all-nodes parsable quiet verbose profile get-user-env`),
   refused: {
     begin: 'jobs start at once; remove it, and run the command at that time',
     'container-image': 'remove it, and pass --image'
@@ -52,6 +52,7 @@ export function convertSlurm(task: Conversion): void {
   convertExport(task, script)
   const variables = {
     SLURM_JOB_NAME: shellWord(name),
+    SLURM_OPEN_MODE: convertOpenMode(task, script),
     ...convertResources(task, script),
     ...convertArray(task, script)
   }
@@ -213,4 +214,12 @@ function checkDependency(task: Conversion, location: string, value = ''): void {
   task.refuse(location, 'name the earlier job with --after', 'after')
   if (task.typed.flags.after !== undefined && !value.split(',').every((part) => /^afterok:[^?]+$/.test(part)))
     task.warnings.push(`${location}: --after replaces it, so this job starts only if all the named jobs succeed`)
+}
+
+/** As in Slurm, only the first letter counts, and the variable passes it on to `srun`. */
+function convertOpenMode(task: Conversion, { options, at }: BatchScript): string | undefined {
+  if (!('open-mode' in options)) return undefined
+  const letter = options['open-mode']?.[0]?.toLowerCase()
+  if (letter !== 'a' && letter !== 't') task.refuse(at('open-mode'), 'write append or truncate')
+  return letter
 }
