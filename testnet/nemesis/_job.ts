@@ -16,8 +16,8 @@ import { judge, type Judgement } from './_verdict.ts'
 
 const POLL_MS = 1000
 const BACKUP_WITHIN_MS = 45_000
-/** The first backup of a job without `--min-nodes` is due after a minute. */
-const DEFAULT_BACKUP_WITHIN_MS = 180_000
+/** The first backup of a job without `--min-nodes` is due after a minute. Any backup waits that long for open files. */
+const LATE_BACKUP_WITHIN_MS = 180_000
 /** Far less than the timeout of a start, which would end the attempt anyway. */
 const NOTICED_WITHIN_MS = 75_000
 const LEASE_POLL_MS = 100
@@ -121,9 +121,8 @@ export class TrialJob {
       return membersHoldIt || this.#timesOf(this.#network.managerDataDir, 'storage:copied', saved).length > 0
     }
     // The fault comes anyway: a job that is never backed up must not pass.
-    await this.#until('a backup', hasBackup, rerun ? DEFAULT_BACKUP_WITHIN_MS : BACKUP_WITHIN_MS).catch(() =>
-      this.#notes.add('no backup was seen in time')
-    )
+    const withinMs = rerun || program.delaysBackups ? LATE_BACKUP_WITHIN_MS : BACKUP_WITHIN_MS
+    await this.#until('a backup', hasBackup, withinMs).catch(() => this.#notes.add('no backup was seen in time'))
   }
 
   /** Swarm chooses each job's lead, so the jobs of a round can lose different roles. */

@@ -20,6 +20,8 @@ export interface Program {
   inputs?: (count: number) => Record<string, string>
   /** It is wrong after `kill -9` and a local rerun, so Swarm may end it loudly. */
   isWrongLocally?: boolean
+  /** It always has a half-written file, for which each backup first waits a minute. */
+  delaysBackups?: boolean
   /** Its files soon exceed the limit of a backup, so it may lose any progress. */
   outgrowsBackup?: boolean
 }
@@ -59,7 +61,7 @@ export const SINGLE = {
   'open-csv': single('open_csv', 'results.csv'),
   'out-and-state': single('out_and_state', 'out/*.txt'),
   'consumed-inputs': { ...single('consumed_inputs', 'results.csv'), inputs: inbox },
-  'four-writers': { ...single('four_writers', 'out/*.txt'), stepMs: 600, isWrongLocally: true },
+  'four-writers': { ...single('four_writers', 'out/*.txt'), stepMs: 600, isWrongLocally: true, delaysBackups: true },
   'large-jsonl': single('large_jsonl', 'rows.jsonl'),
   restless: { ...single('restless', 'results.csv'), count: 60_000, stepMs: 3 },
   sqlite: single('sqlite', 'results.db'),
