@@ -1,10 +1,10 @@
 /** Carries out the appends of a plan. Unlike other changes, they go into the user's file, and are not staged. */
 import { stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
 import { setTime, syncPaths } from '../../files/tree/writer.ts'
-import { type Append, writeAppend } from './appends.ts'
+import { writeAppend } from './appends.ts'
 import type { Change, Journal } from './journal.ts'
 import type { LargeFiles } from './large-files.ts'
-import type { Decision, Local } from './plan.ts'
+import type { Append, Decision, Local } from './plan.ts'
 import { outcomeOf } from './steps.ts'
 
 type Appending = Decision & { append: Append; local: Local }

@@ -5,25 +5,10 @@ import { pacer } from '../../core/disk/file-calls.ts'
 import { isExecutable, openFile, stampOf, statOf } from '../../files/tree/disk.ts'
 import { type Sent, sizeOf } from './baseline.ts'
 import type { Change } from './journal.ts'
+import type { Append, Range } from './plan.ts'
 import { Skipped } from './steps.ts'
 
 const CHUNK_BYTES = 1 << 20
-
-/** Bytes of a file, from `at` to just before `end`. */
-export interface Range {
-  at: number
-  end: number
-}
-
-/** What a job has appended. */
-export interface Append {
-  /** In the job's version. */
-  range: Range
-  /** The SHA-256 of those bytes. */
-  digest: string
-  /** How many of them an earlier apply has written. */
-  arrivedBytes: number
-}
 
 class OpenFile implements Disposable {
   readonly fd: number
@@ -99,10 +84,6 @@ export async function findAppend(
   if (arrivedBytes < 0) return append
   const isThere = await present.has(at, returned, { at: range.at, end: range.at + arrivedBytes })
   return isThere ? { ...append, arrivedBytes } : undefined
-}
-
-export function hasArrived({ range, arrivedBytes }: Append): boolean {
-  return range.at + arrivedBytes === range.end
 }
 
 /**

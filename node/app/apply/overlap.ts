@@ -2,17 +2,8 @@
 import { parentsOf } from '../../files/tree/disk.ts'
 import { type Writer, writersOf, type Written } from './ledger.ts'
 import { isInCache } from './loading.ts'
-import type { Local } from './plan.ts'
+import type { Local, Overlap } from './plan.ts'
 import { type JobRecord, readRecord } from './record.ts'
-
-export interface Overlap {
-  /** The last submitted of those jobs. */
-  job: string
-  /** Whether it was submitted after this one. */
-  isLater: boolean
-  /** Whether one that was submitted after this one did more than append. */
-  isRewrittenLater: boolean
-}
 
 export class Overlaps {
   readonly #dataDir: string

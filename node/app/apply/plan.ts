@@ -1,11 +1,9 @@
 /** Decides what happens to each file of a result. No IO: `survey.ts` gathers the facts. */
 import { dirname, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { type Append, hasArrived } from './appends.ts'
 import { databasePathOf, journalsOf } from './databases.ts'
 import { type EntryType, parentsOf, targetIn } from '../../files/tree/disk.ts'
 import { isCode, isInCache, isLoadedCode, isLoadedSetting } from './loading.ts'
-import type { Overlap } from './overlap.ts'
 import { type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
 /** A file, a link or an empty directory of a member's result. What the job has deleted has no `version` or `from`. */
@@ -45,6 +43,32 @@ export interface Local {
   isDatabase: boolean
   /** Whether it is another user's, in the temporary directory that all users share. */
   isForeign: boolean
+}
+
+/** Bytes of a file, from `at` to just before `end`. */
+export interface Range {
+  at: number
+  end: number
+}
+
+/** What a job has appended. */
+export interface Append {
+  /** In the job's version. */
+  range: Range
+  /** The SHA-256 of those bytes. */
+  digest: string
+  /** How many of them an earlier apply has written. */
+  arrivedBytes: number
+}
+
+/** The jobs that wrote a path without this job having seen it. */
+export interface Overlap {
+  /** The one that was submitted last. */
+  job: string
+  /** Whether it was submitted after this one. */
+  isLater: boolean
+  /** Whether one that was submitted after this one did more than append. */
+  isRewrittenLater: boolean
 }
 
 export interface Facts extends Surroundings {
@@ -202,7 +226,7 @@ function decideEach(facts: Facts): Decision[] {
       const rival = overlap?.job
       if (overlap?.isLater === true && !facts.isRequested)
         return { ...decision, action: 'keep', reason: 'overlap', rival }
-      // The user has not seen the content of an unsent file when she said yes, unless a job wrote it.
+      // An earlier yes does not cover what the user has written into an unsent file since.
       const open = questionsOf(file, facts).filter(
         (question) => !isApproved(question, file.path) || (question === 'unsent' && local?.isReturned !== true)
       )
@@ -219,6 +243,10 @@ function decideEach(facts: Facts): Decision[] {
       }
     })
   return withWholeDatabases(plan, facts.local)
+}
+
+function hasArrived({ range, arrivedBytes }: Append): boolean {
+  return range.at + arrivedBytes === range.end
 }
 
 function actionOf(file: Omit<Decision, 'action'>): Decision['action'] {

@@ -12,7 +12,7 @@ import { readDeleted } from '../../files/transfer/result-notes.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { type Append, findAppend } from './appends.ts'
+import { findAppend } from './appends.ts'
 import { type Baseline, isAsSent, readBaseline, sizeOf } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
@@ -34,9 +34,18 @@ import { Journal } from './journal.ts'
 import { LargeFiles } from './large-files.ts'
 import { readApprovals, readLedger, readWritten, type Written } from './ledger.ts'
 import { isCode } from './loading.ts'
-import { type Overlap, Overlaps } from './overlap.ts'
+import { Overlaps } from './overlap.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
-import { type Doubt, type Facts, foldersAbove, type Local, pathsByType, type Returned } from './plan.ts'
+import {
+  type Append,
+  type Doubt,
+  type Facts,
+  foldersAbove,
+  type Local,
+  type Overlap,
+  pathsByType,
+  type Returned
+} from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
 import { type JobRecord, recentJobs, rootOf, UNDO_MS } from './record.ts'
 
