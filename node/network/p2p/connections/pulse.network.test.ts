@@ -1,6 +1,8 @@
+import type { StreamMuxer } from '@libp2p/interface'
 import test from 'ava'
-import { connected, idleMs, makeLine, makeNode, stopAll, until } from '../_net.ts'
+import { connected, idleMs, makeLine, makeNode, offer, stopAll, until } from '../_net.ts'
 import { chunks, sendAll } from '../frames.ts'
+import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 test('a stream that somebody reads ends soon after its connection has died without a word, and the next one works', async (t) => {
   const peer = await makeNode()
@@ -27,4 +29,26 @@ test('a stream that somebody reads ends soon after its connection has died witho
   // libp2p's own pings need half a minute at least.
   t.true(idleMs() - idleBeforeMs < 25_000, `${idleMs() - idleBeforeMs} ms`)
   await read()
+})
+
+test('a peer that closes only the streams of its connection is soon reached again', async (t) => {
+  let library: SwarmLibp2p | undefined
+  const peer = await makeNode({ onComposed: (node) => (library = node) })
+  await peer.p2p.start()
+  const sender = await makeNode({ listen: [], bootstrap: peer.p2p.addrs() })
+  t.teardown(() => stopAll([sender, peer]))
+  await sender.p2p.start()
+  const send = () => sender.p2p.send(peer.p2p.self, 'market', sender.seal(offer())).catch(() => undefined)
+  const arrivesAgain = async (): Promise<void> => {
+    peer.heard.length = 0
+    await until(async () => (await send(), peer.heard.length > 0), 'an offer arrives', 60_000)
+  }
+  await arrivesAgain()
+
+  for (const connection of library?.getConnections() ?? [])
+    (connection as unknown as { muxer: StreamMuxer }).muxer.abort(new Error('a GoAway, and nothing after it'))
+  const idleBeforeMs = idleMs()
+  await arrivesAgain()
+  // Other checks need half a minute.
+  t.true(idleMs() - idleBeforeMs < 20_000, `${idleMs() - idleBeforeMs} ms`)
 })

@@ -9,7 +9,7 @@
  * A peer whose relay died counts as slow too. It may well be alive, and on a busy machine switching relays takes longer
  * than a job would wait.
  */
-import type { Connection, MultiaddrConnection } from '@libp2p/interface'
+import type { Connection, MultiaddrConnection, StreamMuxer } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { LOST_ALL_MS } from '../../../../protocol/limits.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -67,6 +67,12 @@ interface Activity {
   watchedUntil: number
 }
 
+/** Private parts of libp2p's connection. Its version is pinned. */
+interface ConnectionParts {
+  maConn: MultiaddrConnection
+  muxer?: StreamMuxer
+}
+
 /** A relayed connection of a peer that sent messages. */
 interface Circuit {
   peer: PeerId
@@ -114,9 +120,8 @@ export function createPulse(
       bytes: 0
     }
     activities.set(connection, activity)
-    // `maConn` is private, so libp2p's version is pinned. Any received byte proves liveness, because a ping reply can
-    // queue for seconds behind a transfer.
-    const { maConn } = connection as unknown as { maConn: MultiaddrConnection }
+    // Any received byte proves liveness, because a ping reply can queue for seconds behind a transfer.
+    const { maConn } = connection as unknown as ConnectionParts
     maConn.addEventListener('message', ({ data }) => {
       const now = monoMs()
       if (activity.askedAt > activity.heardAt) activity.answerMs = now - activity.askedAt
@@ -189,6 +194,8 @@ export function createPulse(
   }
   const tick = (): void => {
     const now = monoMs()
+    for (const connection of node.getConnections().filter(isHalfClosed))
+      connection.abort(new Error('the connection takes no more streams'))
     const openConnections = node.getConnections().filter(({ status }) => status === 'open')
     if (now - tickedAt > CHECK_INTERVAL_MS + LATE_MS) {
       for (const connection of openConnections)
@@ -239,6 +246,14 @@ export function createPulse(
       timer = undefined
     }
   }
+}
+
+/**
+ * libp2p leaves a connection open when only its muxer has closed, for example on a peer's GoAway. It would then answer
+ * every dial with that connection, on which no stream opens.
+ */
+function isHalfClosed(connection: Connection): boolean {
+  return connection.status === 'open' && (connection as unknown as ConnectionParts).muxer?.status === 'closed'
 }
 
 function relayOf(address: Connection['remoteAddr']): string | undefined {
