@@ -33,13 +33,14 @@ function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof f
   let now = 0
   const kernel = { retransmissions: 0, isAcknowledging: false }
   const slowAt: number[] = []
+  const relays: string[] = []
   const all = connections.map(({ connection }) => connection)
   const getConnections = (peer?: { toString: () => string }) =>
     peer === undefined ? all : all.filter(({ remotePeer }) => remotePeer.toString() === peer.toString())
   const node = { getConnections, addEventListener: () => {} } as never
   const pulse = createPulse(
     node,
-    ['/job'],
+    { protocols: ['/job'], relays: () => relays },
     () => slowAt.push(now),
     () => now,
     { retransmissionsTo: () => kernel.retransmissions, isAcknowledging: () => kernel.isAcknowledging }
@@ -54,7 +55,7 @@ function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof f
       pulse.tick()
     }
   }
-  return { pulse, pass, kernel, slowAt }
+  return { pulse, pass, kernel, slowAt, relays }
 }
 
 test('connections of a peer that falls silent are checked, with the relay between, and dead ones are closed', (t) => {
@@ -225,3 +226,20 @@ test('a silent peer whose relay answers is not slow', (t) => {
   send(30, answer)
   t.deepEqual(slowAt, [])
 })
+
+for (const [relayIs, retransmissions, closedAfterSeconds] of [
+  ['gone', 4, 8],
+  ['hung', 0, 20]
+] as const) {
+  test(`an idle node drops a relay that is ${relayIs} after ${closedAfterSeconds} seconds, and no sooner`, (t) => {
+    const relay = fakeConnection(RELAY, `/ip4/45.3.0.1/tcp/4101/p2p/${RELAY}`)
+    const { pass, kernel, relays } = watching(t, relay)
+    relays.push(RELAY)
+    pass(1)
+    kernel.retransmissions = retransmissions
+    pass(closedAfterSeconds - 1)
+    t.false(relay.seen.closed)
+    pass(1)
+    t.true(relay.seen.closed)
+  })
+}

@@ -37,6 +37,8 @@ const DEAD_RETRANSMISSIONS = 4
 const BUSY_BYTES = 128 << 10
 /** yamux pings every 30 s, so a healthy connection is never silent this long. */
 const IDLE_MS = 45_000
+/** Nobody reaches this node through a dead relay, so its relays are pinged sooner. */
+const RELAY_IDLE_MS = 4000
 /** A peer's messages are overdue after this time. Members of a running job send heartbeats every second. */
 const OVERDUE_MS = 2500
 /** How long a suspect connection is probed. */
@@ -82,14 +84,20 @@ interface Circuit {
   carriers: Connection[]
 }
 
+export interface Watched {
+  /** Connections with a stream of one of these protocols are always watched. */
+  protocols: readonly string[]
+  /** The relays at which this node has a reservation. */
+  relays: () => PeerId[]
+}
+
 /**
  * Creates the connection liveness monitor.
- * @param protocols connections with a stream of one of these protocols are always watched
  * @param onSlow called every second for a peer whose messages are overdue, if it still responds or its relay is down
  */
 export function createPulse(
   node: Pick<SwarmLibp2p, 'getConnections' | 'addEventListener'>,
-  protocols: readonly string[],
+  { protocols, relays }: Watched,
   onSlow: (peer: PeerId) => void,
   monoMs = (): number => performance.now(),
   kernel = { retransmissionsTo, isAcknowledging }
@@ -140,7 +148,7 @@ export function createPulse(
   /** On a relayed connection, TCP ACKs come from the relay and prove nothing about the peer. */
   const isHostAlive = ({ remoteAddr }: Connection): boolean =>
     !isRelayed(remoteAddr) && kernel.isAcknowledging(remoteAddr)
-  const check = (connection: Connection): void => {
+  const check = (connection: Connection, minTimeoutMs = PING_TIMEOUT_MS): void => {
     const now = monoMs()
     const activity = activityOf(connection)
     const { heardAt, askedAt, answerMs, drainedAt, busyAt } = activity
@@ -162,7 +170,7 @@ export function createPulse(
     const waitedMs = now - Math.max(askedAt, drainedAt, activity.acknowledgedAt)
     const timeoutMs = wasBusy
       ? BUSY_PING_TIMEOUT_MS
-      : Math.min(Math.max(PING_TIMEOUT_MS, TIMEOUT_FACTOR * answerMs), BUSY_PING_TIMEOUT_MS)
+      : Math.min(Math.max(minTimeoutMs, TIMEOUT_FACTOR * answerMs), BUSY_PING_TIMEOUT_MS)
     const isDead = (): boolean =>
       now - askedAt >= PING_TIMEOUT_MS && kernel.retransmissionsTo(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
     if (waitedMs >= timeoutMs || isDead())
@@ -171,8 +179,8 @@ export function createPulse(
   /** The relay connections that carry these circuits. They are watched too, because a circuit dies with them. */
   const carriersOf = (connections: readonly Connection[]): Connection[] => {
     const relayed = connections.filter(({ remoteAddr }) => isRelayed(remoteAddr))
-    const relays = new Set(relayed.map(({ remoteAddr }) => relayOf(remoteAddr)))
-    return relays.size === 0 ? [] : node.getConnections().filter(({ remotePeer }) => relays.has(remotePeer.toString()))
+    const used = new Set(relayed.map(({ remoteAddr }) => relayOf(remoteAddr)))
+    return used.size === 0 ? [] : node.getConnections().filter(({ remotePeer }) => used.has(remotePeer.toString()))
   }
   const rememberCircuits = (openConnections: readonly Connection[], now: number): void => {
     for (const connection of openConnections.filter(({ remoteAddr }) => isRelayed(remoteAddr))) {
@@ -205,12 +213,22 @@ export function createPulse(
     tickedAt = now
     rememberCircuits(openConnections, now)
     reportLostRelays(now)
-    const watched = openConnections.filter((connection) => {
-      const { watchedUntil, askedAt, heardAt } = activityOf(connection)
-      const isSuspect = watchedUntil > now || askedAt > heardAt || now - heardAt > IDLE_MS
-      return isSuspect || connection.streams.some(({ protocol }) => protocols.includes(protocol))
-    })
-    for (const connection of new Set([...watched, ...carriersOf(watched)])) check(connection)
+    const isSilentFor = (connection: Connection, idleMs: number): boolean => {
+      const { askedAt, heardAt } = activityOf(connection)
+      return askedAt > heardAt || now - heardAt > idleMs
+    }
+    const toRelays = relays().flatMap((relay) => node.getConnections(peerIdFromString(relay)))
+    const watched = openConnections.filter(
+      (connection) =>
+        activityOf(connection).watchedUntil > now ||
+        connection.streams.some(({ protocol }) => protocols.includes(protocol)) ||
+        (isSilentFor(connection, IDLE_MS) && !toRelays.includes(connection))
+    )
+    const urgent = new Set([...watched, ...carriersOf(watched)])
+    for (const connection of urgent) check(connection)
+    // No job waits for these, and a relay that is only busy would take all its circuits with it.
+    for (const connection of toRelays)
+      if (!urgent.has(connection) && isSilentFor(connection, RELAY_IDLE_MS)) check(connection, BUSY_PING_TIMEOUT_MS)
   }
 
   node.addEventListener('connection:open', ({ detail: connection }) => {

@@ -2,7 +2,6 @@
  * Sets a node's role from its NAT status. A public node is a circuit relay and a DHT server. A node behind NAT holds
  * relay reservations and is a DHT client. This module also probes the NAT's behavior for UDP.
  */
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { usesWebSocket, withWebSocketSecond } from '../../../core/text/websocket-address.ts'
 import { Queue } from '../../../core/queues.ts'
@@ -94,8 +93,6 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     createRelayManager({
       reservations,
       peers: publicPeers.all,
-      ping: (peer, signal) => node.services.ping.ping(peerIdFromString(peer), { signal }),
-      hangUp: (peer) => void node.hangUp(peerIdFromString(peer)).catch(() => undefined),
       search: createRelaySearch(node, options.closest)
     })
   const dialBack = createDialBack(node)

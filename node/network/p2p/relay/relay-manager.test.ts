@@ -22,8 +22,6 @@ function manage(t: ExecutionContext, peers: string[], refusing: Set<string>) {
       clear: () => undefined
     },
     peers: () => peers.map((peer) => ({ peer, address: peer, protocols: [HOP_PROTOCOL] })),
-    ping: async () => undefined,
-    hangUp: () => undefined,
     search: async () => undefined
   })
   t.teardown(async () => {

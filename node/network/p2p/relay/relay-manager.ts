@@ -13,9 +13,6 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 /** A relay can disappear at any time, so a node keeps several, and searches for more below `MIN_RELAYS`. */
 const TARGET_RELAYS = 3
 const MIN_RELAYS = 2
-/** How often relays are pinged, so that a dead one is dropped within seconds. */
-const PING_INTERVAL_MS = 5000
-const PING_TIMEOUT_MS = 5000
 /** Initial and maximum backoff, both for a relay that refused and between searches. */
 const BACKOFF_MS = 5000
 const MAX_BACKOFF_MS = 600_000
@@ -24,9 +21,6 @@ export interface RelayManagerOptions {
   reservations: Reservations
   /** Connected public nodes, the nearest first. */
   peers: () => Array<Pick<PublicPeer, 'peer' | 'address' | 'protocols'>>
-  /** Rejects if a peer does not answer before the signal aborts. */
-  ping: (peer: PeerId, signal: AbortSignal) => Promise<unknown>
-  hangUp: (peer: PeerId) => void
   /** Connects to more public nodes. */
   search: (signal: AbortSignal) => Promise<void>
 }
@@ -38,7 +32,6 @@ export function createRelayManager(options: RelayManagerOptions) {
   let timer: NodeJS.Timeout | undefined
   let reserving: Promise<void> | undefined
   let shouldRerun = false
-  let checking: Promise<void> | undefined
   let searching: Promise<void> | undefined
   let searchBackoffMs = BACKOFF_MS
   let nextSearchAt = 0
@@ -93,13 +86,6 @@ export function createRelayManager(options: RelayManagerOptions) {
         if (shouldRerun) wake()
       })
   }
-  /** A dead host never closes its connection, so hang up to end the reservation. */
-  const check = async (relay: PeerId): Promise<void> => {
-    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
-    await options.ping(relay, signal).catch(() => {
-      if (!stopped.signal.aborted) options.hangUp(relay)
-    })
-  }
   const stopTimer = (): void => {
     clearInterval(timer)
     timer = undefined
@@ -114,11 +100,7 @@ export function createRelayManager(options: RelayManagerOptions) {
         reservations.clear()
         return
       }
-      timer = setInterval(() => {
-        wake()
-        checking ??= Promise.all(reservations.relays().map(check)).then(() => (checking = undefined))
-      }, PING_INTERVAL_MS)
-      timer.unref()
+      timer = setInterval(wake, BACKOFF_MS).unref()
       wake()
     },
     /** Looks for relays soon, because a peer has connected or a relay is gone. */
@@ -126,7 +108,7 @@ export function createRelayManager(options: RelayManagerOptions) {
     stop: async (): Promise<void> => {
       stopTimer()
       stopped.abort(new Error('this node is stopping'))
-      await Promise.all([reserving, checking, searching])
+      await Promise.all([reserving, searching])
     }
   }
 }
