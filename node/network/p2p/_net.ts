@@ -14,7 +14,7 @@ import { createP2p } from './create-p2p.ts'
 import type { P2pOptions } from './options.ts'
 import { createIdentity, createVerify, type Identity } from './identity.ts'
 import { composeLibp2p } from './libp2p.ts'
-import type { SwarmLibp2p } from './swarm-libp2p.ts'
+import type { SwarmLibp2p, TransportFactory } from './swarm-libp2p.ts'
 import type { P2p } from './p2p.ts'
 import { PROFILES } from './profile.ts'
 
@@ -80,7 +80,7 @@ export async function makeNet(count: number, options: Partial<P2pOptions> = {}, 
 }
 
 /** A bare libp2p peer that listens nowhere and can send anything. */
-export async function makeStranger(of = network): Promise<{ node: SwarmLibp2p; stop: () => Promise<void> }> {
+export async function makeStranger(of = network, relayTransport?: TransportFactory): Promise<{ node: SwarmLibp2p; stop: () => Promise<void> }> {
   const node = await composeLibp2p({
     network: { name: of },
     identity: createIdentity(),
@@ -92,6 +92,7 @@ export async function makeStranger(of = network): Promise<{ node: SwarmLibp2p; s
     datastore: undefined,
     mdns: false,
     registry: undefined,
+    relayTransport,
     version: swarmVersion()
   })
   await node.start()

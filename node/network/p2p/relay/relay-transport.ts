@@ -57,6 +57,11 @@ const dropLateWrites: StreamMiddleware = (stream, connection, next) => {
 
 /** Disables the library's relay discovery, with a topology filter that claims to have seen every peer already. */
 const NO_DISCOVERY = { has: () => true, add: () => undefined, remove: () => undefined }
+const LIBRARY_OPTIONS = {
+  discoveryFilter: NO_DISCOVERY,
+  // The library forgets the requests that wait whenever one succeeds, also renewals, so none may wait.
+  reservationConcurrency: Infinity
+}
 
 /** The transport, and the reservations that are made through it. */
 export function createRelayTransport(): { transport: TransportFactory; reservations: Reservations } {
@@ -68,7 +73,7 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
   let onChange = (): void => undefined
 
   const transport: TransportFactory = (components) => {
-    const circuitTransport = circuitRelayTransport({ discoveryFilter: NO_DISCOVERY })(components) as Transport & {
+    const circuitTransport = circuitRelayTransport(LIBRARY_OPTIONS)(components) as Transport & {
       reservationStore?: ReservationStore
     }
     // libp2p 3.3.11 appends each inbound stream's handler to the returned array, so return a copy.
