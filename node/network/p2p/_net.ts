@@ -80,7 +80,10 @@ export async function makeNet(count: number, options: Partial<P2pOptions> = {}, 
 }
 
 /** A bare libp2p peer that listens nowhere and can send anything. */
-export async function makeStranger(of = network, relayTransport?: TransportFactory): Promise<{ node: SwarmLibp2p; stop: () => Promise<void> }> {
+export async function makeStranger(
+  of = network,
+  relayTransport?: TransportFactory
+): Promise<{ node: SwarmLibp2p; stop: () => Promise<void> }> {
   const node = await composeLibp2p({
     network: { name: of },
     identity: createIdentity(),

@@ -173,7 +173,10 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     bans,
     handle: (envelope, from) => handlers.envelope(envelope, from, 'gossip')
   })
-  const watched = { protocols: [JOB_PROTOCOL, BLOB_PROTOCOL], relays: () => relayTransport?.reservations.relays() ?? [] }
+  const watched = {
+    protocols: [JOB_PROTOCOL, BLOB_PROTOCOL],
+    relays: () => relayTransport?.reservations.relays() ?? []
+  }
   const livenessMonitor = createPulse(node, watched, (peer) => handlers.peerSlow(peer))
   const noteHeard =
     relayTransport && watchDepartures(node, { mayDial: rules.mayDial, onGone: (peer) => handlers.peerGone(peer) })

@@ -38,7 +38,7 @@ interface ReservationStore {
   cancelReservations: () => void
   addEventListener: (
     type: 'relay:created-reservation' | 'relay:removed',
-    listener: (event: { detail: { relay: { toString: () => string } } }) => void
+    listener: (event: { detail: { relay: { toString: () => string }; details: { connection: string } } }) => void
   ) => void
 }
 
@@ -95,7 +95,9 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
       listener.safeDispatchEvent('listening')
       onChange()
     }
-    store.addEventListener('relay:created-reservation', ({ detail: { relay } }) => {
+    store.addEventListener('relay:created-reservation', ({ detail: { relay, details } }) => {
+      // The library misses a connection that closed right after the answer, and would keep its reservation for an hour.
+      if (!components.connectionManager.getConnections().some(({ id }) => id === details.connection)) return
       // `clear` may have been called while the request was pending.
       if (!pendingRelays.has(relay.toString()) && !relays.has(relay.toString())) {
         if (relays.size === 0) store?.cancelReservations()
