@@ -7,7 +7,7 @@ import { applyResult, type ApplyOptions, undoResult } from './apply.ts'
 import { writeBaseline } from './baseline.ts'
 import type { Decision } from './plan.ts'
 import { type JobRecord, writeRecord } from './record.ts'
-import type { Undone } from './writer.ts'
+import type { Undone } from './undo.ts'
 
 /** A path's content. `-> X` is a link, `/` a directory, and a text that starts with `#!` an executable. */
 export type Tree = Record<string, string>

@@ -6,7 +6,8 @@ import { addApprovals, addWritten, ledgerStamp, readWritten } from './ledger.ts'
 import { type Decision, isWrite, planApply } from './plan.ts'
 import { type JobRecord, markSettled, rootOf } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
-import { undoChanges, type Undone, writePlan } from './writer.ts'
+import { undoChanges, type Undone } from './undo.ts'
+import { writePlan } from './writer.ts'
 
 /** `project` is a yes only for the files of the project. */
 export type Answer = boolean | 'project'

@@ -12,6 +12,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { internalError } from '../command/errors.ts'
 import { statOf } from '../../files/tree/disk.ts'
+import { removeLeftover } from '../../files/tree/writer.ts'
 import { LargeFiles } from './large-files.ts'
 import { type JobRecord, readRecord, recordsFolder, removeExpired } from './record.ts'
 
@@ -39,6 +40,7 @@ export type Change = z.infer<typeof ChangeSchema>
 
 export class Journal {
   readonly folder: string
+  readonly submission: JobRecord | undefined
   readonly #dataDir: string
   readonly #job: string
   readonly #file: string
@@ -47,6 +49,7 @@ export class Journal {
 
   constructor(dataDir: string, job: string) {
     this.folder = join(journalsFolder(dataDir), job)
+    this.submission = readRecord(dataDir, job)
     this.#dataDir = dataDir
     this.#job = job
     this.#file = join(this.folder, 'changes.json')
@@ -67,10 +70,6 @@ export class Journal {
     return [...this.#changes.values()].filter(({ isUndone }) => !isUndone)
   }
 
-  get submission(): JobRecord | undefined {
-    return readRecord(this.#dataDir, this.#job)
-  }
-
   /** When the last change was recorded, by the clock of the file system. */
   get recordedAtMs(): number {
     return statOf(this.#file)?.mtimeMs ?? 0
@@ -88,6 +87,13 @@ export class Journal {
     for (const change of changes) this.#changes.set(change.path, change)
     await makeFolder(this.folder, 0o700)
     await replaceFile(this.#file, JSON.stringify([...this.#changes.values()]))
+  }
+
+  /** Like `record`, and deletes the files that were saved for the changes that these replace. */
+  async revise(changes: readonly Change[]): Promise<void> {
+    const saved = changes.map(({ path }) => this.savedPath(path))
+    await this.record(changes)
+    for (const file of saved) removeLeftover(file)
   }
 
   /** Notes the directories of an incomplete result, such as a backup, since a newer one may follow. */

@@ -143,6 +143,11 @@ export function tryLink(from: string, to: string): boolean {
   }
 }
 
+export async function copyWithTime(from: string, to: string): Promise<void> {
+  await fs.promises.copyFile(bytesOf(from), bytesOf(to), fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
+  setTime(to, statOf(from)?.mtimeMs)
+}
+
 async function copy(from: string, fd: number): Promise<void> {
   try {
     await readChunks(from, (chunk) => fs.writeFileSync(fd, chunk))

@@ -194,55 +194,62 @@ function decideEach(facts: Facts): Decision[] {
   const byPath = Map.groupBy(facts.returned, ({ path }) => path)
   const parents = foldersAbove(facts.returned.flatMap((file) => (isDeletion(file) ? [] : file.path)))
   const approved = new Set(facts.approvals.map(({ question, path }) => `${question} ${path}`))
-  const isApproved = (question: Question, path: string): boolean =>
-    approved.size > 0 && [...parentsOf(path), path].some((step) => approved.has(`${question} ${step}`))
   const isConflict = ({ path, type, version }: Returned): boolean =>
     byPath.get(path)?.some((other) => other.version !== version) === true ||
     ((type !== 'folder' || version === '') && parents.has(path)) ||
     parentsOf(path).some((parent) => byPath.get(parent)?.some((other) => other.type !== 'folder'))
 
-  const plan = [...byPath.values()]
-    .flatMap((versions) => versions.slice(0, 1))
-    .map((file): Decision => {
-      const local = facts.local.get(file.path)
-      const append = facts.appends.get(file.path)
-      const overlap = append === undefined ? facts.overlaps.get(file.path) : undefined
-      const decision = { ...file, local, append, questions: [] }
-      if (isConflict(file)) return { ...decision, action: 'keep', reason: 'conflict' }
-      if (file.type === 'other') return { ...decision, action: 'keep', reason: 'unsafe' }
-      if (append !== undefined && hasArrived(append)) return { ...decision, action: 'same' }
-      if (isDeletion(file) && local === undefined) return { ...decision, action: 'same', rival: overlap?.job }
-      if (append === undefined && local?.version === file.version) {
-        const mayTouch = facts.doubts.length === 0 && protectedReason(file, protection) === undefined
-        // Both jobs may have appended the same rows to nothing.
-        const rival = local.type === 'file' && !local.isEmpty && !local.wasSentWithContent ? overlap?.job : undefined
-        return { ...decision, action: 'same', rival, ...(mayTouch && { isTouched: true }) }
-      }
-      // The job has only touched what the user has edited.
-      if (local?.sentVersion === file.version && !local.isReturned && !isDeletion(file))
-        return { ...decision, action: 'same' }
-      const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
-      if (reason !== undefined) return { ...decision, action: 'keep', reason }
-      const rival = overlap?.job
-      if (overlap?.isLater === true && !facts.isRequested)
-        return { ...decision, action: 'keep', reason: 'overlap', rival }
-      // An earlier yes does not cover what the user has written into an unsent file since.
-      const open = questionsOf(file, facts).filter(
-        (question) => !isApproved(question, file.path) || (question === 'unsent' && local?.isReturned !== true)
-      )
-      return {
-        ...decision,
-        action: actionOf(decision),
-        rival,
-        questions: [
-          ...facts.doubts,
-          ...(rival !== undefined && facts.isRequested ? ['overlap' as const] : []),
-          ...open
-        ],
-        ...(open.includes('outside') && { place: placeOf(file.path, facts) })
-      }
-    })
+  const decide = (file: Returned): Decision => {
+    const known = { ...file, local: facts.local.get(file.path), append: facts.appends.get(file.path), questions: [] }
+    if (isConflict(file)) return { ...known, action: 'keep', reason: 'conflict' }
+    if (file.type === 'other') return { ...known, action: 'keep', reason: 'unsafe' }
+    const overlap = known.append === undefined ? facts.overlaps.get(file.path) : undefined
+    const same = ifAlreadyHere(known, overlap, facts, protection)
+    if (same !== undefined) return same
+    const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
+    if (reason !== undefined) return { ...known, action: 'keep', reason }
+    const rival = overlap?.job
+    if (overlap?.isLater === true && !facts.isRequested) return { ...known, action: 'keep', reason: 'overlap', rival }
+    return withQuestions({ ...known, action: actionOf(known), rival }, facts, approved)
+  }
+  const plan = [...byPath.values()].flatMap((versions) => versions.slice(0, 1)).map(decide)
   return withWholeDatabases(plan, facts.local)
+}
+
+/** Undefined unless this machine has the job's change. */
+function ifAlreadyHere(
+  file: Omit<Decision, 'action'>,
+  overlap: Overlap | undefined,
+  { doubts }: Facts,
+  protection: Protection
+): Decision | undefined {
+  const { local, append, version } = file
+  if (append !== undefined) return hasArrived(append) ? { ...file, action: 'same' } : undefined
+  if (isDeletion(file)) return local === undefined ? { ...file, action: 'same', rival: overlap?.job } : undefined
+  if (local?.version === version) {
+    const mayTouch = doubts.length === 0 && protectedReason(file, protection) === undefined
+    // Both jobs may have appended the same rows to nothing.
+    const rival = local.type === 'file' && !local.isEmpty && !local.wasSentWithContent ? overlap?.job : undefined
+    return { ...file, action: 'same', rival, ...(mayTouch && { isTouched: true }) }
+  }
+  // The job has only touched what the user has edited.
+  return local?.sentVersion === version && !local.isReturned ? { ...file, action: 'same' } : undefined
+}
+
+/** @param approved has `QUESTION PATH` for each of the user's earlier answers */
+function withQuestions(file: Decision, facts: Facts, approved: ReadonlySet<string>): Decision {
+  const { path, local, rival } = file
+  const isApproved = (question: Question): boolean =>
+    approved.size > 0 &&
+    // An earlier yes does not cover what the user has written into an unsent file since.
+    (question !== 'unsent' || local?.isReturned === true) &&
+    [...parentsOf(path), path].some((step) => approved.has(`${question} ${step}`))
+  const open = questionsOf(file, facts).filter((question) => !isApproved(question))
+  return {
+    ...file,
+    questions: [...facts.doubts, ...(rival !== undefined && facts.isRequested ? ['overlap' as const] : []), ...open],
+    ...(open.includes('outside') && { place: placeOf(path, facts) })
+  }
 }
 
 function hasArrived({ range, arrivedBytes }: Append): boolean {

@@ -1,21 +1,35 @@
 /** What applying and undoing share: a path is changed only if it is still as it was found, and no database is torn. */
 import { dirname } from 'node:path'
 import { parentsOf, stampOf, startsWith, statOf, versionOf } from '../../files/tree/disk.ts'
-import { type Batch, LinkAboveError, type Write, writeTree } from '../../files/tree/writer.ts'
+import {
+  type Batch,
+  LinkAboveError,
+  removeLeftover,
+  syncPaths,
+  type Write,
+  writeTree
+} from '../../files/tree/writer.ts'
 import { DATABASE_HEADER, databasePathOf, openDatabases } from './databases.ts'
 import type { Journal } from './journal.ts'
-import { isSameFile, type LargeFiles, type Moved } from './large-files.ts'
+import { copyWithTime, isSameFile, type LargeFiles, type Moved, tryLink } from './large-files.ts'
 import type { KeepReason } from './plan.ts'
 
 export const FOLDER = 'folder'
 export const ABSENT = { version: '', stamp: '' }
 
+/** One change of one path. `carryOut` fills in the optional fields. */
 export type Step = Write & {
   /** The version that the path gets. */
   version: string
   found: { version: string; stamp: string }
-  /** Set if the file comes from a result that is to give it up. */
+  /** Set if the new file comes from a result that is to give it up. */
   moved?: Moved
+  /** Set if the old file has gone back to the result that it came from. */
+  givenBack?: Moved
+  /** Where the old file was saved. */
+  saved?: string
+  /** Set if the step was not made. */
+  outcome?: Outcome
 }
 
 export type Outcome = { action: 'keep'; reason: KeepReason; error?: string } | { action: 'same' }
@@ -32,52 +46,38 @@ export class Skipped extends Error {
 interface StepOptions {
   journal: Journal
   large: LargeFiles
-  /** Runs for each file that is about to be replaced or removed. */
-  save?: (step: Step, isInResult: boolean) => Promise<void>
-  /** Runs after the last `save`. */
-  onSaved?: () => Promise<void>
+  /** Whether the journal gets the files that are replaced or removed. */
+  isUndoable: boolean
   signal?: AbortSignal | undefined
 }
 
-/** Returns the outcome of each step that was not made. @throws if the disk is full, or if `signal` aborts */
-export async function carryOut(steps: readonly Step[], options: StepOptions): Promise<Map<Step, Outcome>> {
-  const { journal, large, save, onSaved, signal } = options
-  const moves = new Map<string, Moved>()
+/**
+ * Each step is staged, checked, saved, checked again and made. All steps pass one stage before any passes the next, so
+ * that one sync serves them all.
+ * @throws if the disk is full, or if `signal` aborts
+ */
+export async function carryOut(steps: readonly Step[], options: StepOptions): Promise<void> {
+  const { journal, large, signal } = options
+  const stagingPath = (path: string): string => journal.stagingPath(path)
   const prepare = async (batch: Batch<Step>): Promise<void> => {
-    await batch.forEach(async (step) => void (step.found.version !== '' && (await compare(step))))
+    await batch.forEach(async (step) => void (step.found.version !== '' && (await check(step))))
     await keepDatabasesWhole(steps, batch)
-    await batch.forEach(async (step) => {
-      const before = step.found.version === '' ? undefined : statOf(step.path)
-      const moved = large.movedTo(step.path)
-      const isInResult = moved !== undefined && (await large.giveBack(step.path, step.found.version))
-      if (isInResult) moves.set(step.path, moved)
-      if (before?.isFile() !== true) return
-      await save?.(step, isInResult)
-      // A new hard link changes the ctime.
-      const after = statOf(step.path)
-      if (stampOf(before) === step.found.stamp && after?.ino === before.ino && after.mtimeMs === before.mtimeMs)
-        step.found = { ...step.found, stamp: stampOf(after) }
-    })
-    await onSaved?.()
+    await batch.forEach(async (step) => await release(step, options))
+    const saved = steps.flatMap((step) => step.saved ?? [])
+    if (saved.length > 0) await syncPaths([...saved, journal.folder])
   }
-  // After an interruption, no file may be both the project's and a result's.
-  const unshare = async (error: unknown): Promise<never> => {
-    const all = [...moves, ...steps.flatMap(({ path, moved }) => (moved === undefined ? [] : [[path, moved] as const]))]
-    const shared = all.filter(([path, { from }]) => isSameFile(path, from))
-    if (shared.length > 0) await large.leaveLinks(new Map(shared)).catch(() => {})
+  try {
+    for (const batch of batchesOf(steps))
+      for (const [step, error] of await writeTree(batch, { stagingPath, prepare, makeWay: check, signal }))
+        step.outcome = outcomeOf(error)
+  } catch (error) {
+    // After an interruption, no file may be both the project's and a result's.
+    const sharedOf = ({ path, moved, givenBack }: Step): Moved | undefined =>
+      [moved, givenBack].find((file) => file !== undefined && isSameFile(path, file.from))
+    await leaveLinks(steps, sharedOf, large).catch(() => {})
     throw error
   }
-  const outcomes = new Map<Step, Outcome>()
-  for (const batch of batchesOf(steps)) {
-    const stagingPath = (path: string): string => journal.stagingPath(path)
-    const errors = await writeTree(batch, { stagingPath, prepare, makeWay: compare, signal }).catch(unshare)
-    for (const step of batch)
-      if (errors.has(step)) outcomes.set(step, outcomeOf(errors.get(step)))
-      else if (step.moved !== undefined) moves.set(step.path, step.moved)
-      else moves.delete(step.path)
-  }
-  if (moves.size > 0) await large.leaveLinks(moves)
-  return outcomes
+  await leaveLinks(steps, (step) => (step.outcome === undefined ? step.moved : step.givenBack), large)
 }
 
 /** Where a file becomes a directory or the reverse, the old entries must go before the new ones can be staged. */
@@ -98,13 +98,46 @@ function isRemoval({ type }: Step): boolean {
 }
 
 /** The disk may have changed since the plan, and on macOS two names of the result may be one file. */
-async function compare(step: Step): Promise<void> {
+async function check(step: Step): Promise<void> {
   const info = statOf(step.path)
   if (stampOf(info) === step.found.stamp) return
   const version = await versionOf(step.path, info)
   if (version === step.version) throw new Skipped('same')
   if (version !== step.found.version) throw new Skipped('changed')
   step.found = { version, stamp: stampOf(info) }
+}
+
+/** Puts the old file where it outlasts the step: back into the result that it came from, and into the journal. */
+async function release(step: Step, { journal, large, isUndoable }: StepOptions): Promise<void> {
+  const { path, found } = step
+  const before = found.version === '' ? undefined : statOf(path)
+  const moved = large.movedTo(path)
+  if (moved !== undefined && (await large.giveBack(path, found.version))) step.givenBack = moved
+  if (before?.isFile() !== true) return
+  if (isUndoable) {
+    const saved = journal.savedPath(path)
+    removeLeftover(saved)
+    if (!tryLink(path, saved) && step.givenBack === undefined) await copyWithTime(path, saved)
+    step.saved = saved
+  }
+  // A new hard link changes the ctime.
+  const after = statOf(path)
+  if (stampOf(before) === found.stamp && after?.ino === before.ino && after.mtimeMs === before.mtimeMs)
+    step.found = { ...found, stamp: stampOf(after) }
+}
+
+/** @param fileOf the file of a result that the step's path now has */
+async function leaveLinks(
+  steps: readonly Step[],
+  fileOf: (step: Step) => Moved | undefined,
+  large: LargeFiles
+): Promise<void> {
+  const moves = new Map<string, Moved>()
+  for (const step of steps) {
+    const file = fileOf(step)
+    if (file !== undefined) moves.set(step.path, file)
+  }
+  if (moves.size > 0) await large.leaveLinks(moves)
 }
 
 /** A program that has a database open would go on writing to the old file, and to the new file's journal. */

@@ -1,0 +1,49 @@
+/** The directories that the files of a result go into. */
+import fs from 'node:fs'
+import { basename, dirname } from 'node:path'
+import { bytesOf } from '../../files/archive/byte-names.ts'
+import { hasLinkAbove, parentsOf, statOf } from '../../files/tree/disk.ts'
+import { beforeUmask } from './modes.ts'
+import type { Decision } from './plan.ts'
+
+export interface Folder {
+  path: string
+  isNew: boolean
+  /** As in the result, if that has the directory. */
+  mode?: number
+  mtimeMs?: number
+}
+
+/** The directories that these writes create or add to. */
+export function foldersAboveWrites(writes: readonly Decision[]): Folder[] {
+  const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
+  const folders: Folder[] = []
+  const seen = new Set<string>()
+  for (const file of writes.filter(({ action }) => action !== 'delete'))
+    for (let { path, from } = file; !seen.has(dirname(path)); ) {
+      path = dirname(path)
+      from = basename(dirname(from)) === basename(path) ? dirname(from) : ''
+      seen.add(path)
+      const isNew = statOf(path) === undefined || [...parentsOf(path), path].some((each) => deleted.has(each))
+      const returned = from === '' ? undefined : statOf(from)
+      if (returned?.isDirectory() === true)
+        folders.push({ path, isNew, mode: beforeUmask(returned.mode), mtimeMs: returned.mtimeMs })
+      else if (isNew) folders.push({ path, isNew })
+      if (!isNew) break
+    }
+  return folders
+}
+
+/** Removes the new directories whose files were not written after all. */
+export function removeEmptyFolders(folders: readonly Folder[], writes: readonly Decision[]): void {
+  const wanted = new Set(
+    writes.flatMap(({ path, type, action }) => (type === 'folder' && action !== 'delete' ? path : []))
+  )
+  const paths = folders.flatMap(({ path, isNew }) => (isNew && !wanted.has(path) ? path : []))
+  for (const path of paths.toSorted((a, b) => b.length - a.length))
+    try {
+      if (!hasLinkAbove(path)) fs.rmdirSync(bytesOf(path))
+    } catch {
+      // It has files.
+    }
+}
