@@ -2,6 +2,9 @@
 import type { PeerUpdate } from '@libp2p/interface'
 import { KAD_PROTOCOL, type SwarmLibp2p } from './swarm-libp2p.ts'
 
+/** How often a node with an empty table asks its peers again. */
+const RETRY_MS = 10_000
+
 /** kad-dht's private timer. Every refresh starts it, and `stop` does not clear it. */
 interface RefreshInternals {
   routingTableRefresh?: { refreshTimeoutId?: NodeJS.Timeout }
@@ -16,6 +19,7 @@ export function createTableRefresh(node: SwarmLibp2p, intervalMs: number): { sta
   const { dht } = node.services
   const stopped = new AbortController()
   let timer: NodeJS.Timeout | undefined
+  let retryTimer: NodeJS.Timeout | undefined
   const clearLeakedTimer = (): void =>
     clearTimeout((dht as unknown as RefreshInternals).routingTableRefresh?.refreshTimeoutId)
   const schedule = (ms: number): void => {
@@ -34,9 +38,18 @@ export function createTableRefresh(node: SwarmLibp2p, intervalMs: number): { sta
     const isClient = peer.protocols.length > 0 && !peer.protocols.includes(KAD_PROTOCOL)
     if (isClient) dht.routingTable.remove(peer.id).catch(() => undefined)
   }
+  /** A peer enters the table after one identify and one ping. If either times out, nothing repeats it. */
+  const refill = (): void => {
+    if (dht.routingTable.size > 0) return
+    for (const connection of node
+      .getConnections()
+      .filter(({ direction, direct }) => direction === 'outbound' && direct))
+      node.services.identify.identify(connection).catch(() => undefined)
+  }
 
   return {
     start: () => {
+      retryTimer = setInterval(refill, RETRY_MS).unref()
       node.addEventListener('peer:connect', scheduleFirstRefresh, { once: true })
       node.addEventListener('peer:update', dropClient)
     },
@@ -45,6 +58,7 @@ export function createTableRefresh(node: SwarmLibp2p, intervalMs: number): { sta
       node.removeEventListener('peer:update', dropClient)
       stopped.abort(new Error('this node is stopping'))
       clearTimeout(timer)
+      clearInterval(retryTimer)
       clearLeakedTimer()
     }
   }
