@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
 import { addApprovals, addWritten, ledgerStamp, readWritten } from './ledger.ts'
-import { type Decision, isWrite, planApply } from './plan.ts'
+import { type Decision, isWrite, planApply, withWholeMoves } from './plan.ts'
 import { type JobRecord, markSettled, rootOf } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone } from './undo.ts'
@@ -53,7 +53,9 @@ async function confirmed(
     keysOf(file).every(
       (key) => answers.get(key) === true || (answers.get(key) === 'project' && !file.questions.includes('outside'))
     )
-  return plan.map((file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' }))
+  return withWholeMoves(
+    plan.map((file) => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' }))
+  )
 }
 
 export async function undoResult(

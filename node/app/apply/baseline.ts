@@ -18,6 +18,8 @@ export interface Sent {
   stamp: string
   /** Absent for a large file, and for one of a dataset. */
   version?: string | undefined
+  /** Release 0.9.0 recorded none. */
+  mode?: number
 }
 
 /** By absolute path. */
@@ -46,13 +48,14 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
     const info = entry.info ?? statOf(path)
     if (info === undefined || (!info.isDirectory() && info.ctimeMs > submittedAt)) continue
     const stamp = stampOf(info)
+    const { mode } = info
     const known = earlier.get(path)
-    if (known?.stamp === stamp) baseline.set(path, known)
+    if (known?.stamp === stamp) baseline.set(path, { ...known, mode })
     else if (!info.isDirectory() && (info.size > MAX_READ_BYTES || large.some((dataset) => isWithin(path, dataset))))
-      baseline.set(path, { stamp })
+      baseline.set(path, { stamp, mode })
     else {
       const version = await versionOf(path, info).catch(() => undefined)
-      if (info.isDirectory() || stampOf(statOf(path)) === stamp) baseline.set(path, { stamp, version })
+      if (info.isDirectory() || stampOf(statOf(path)) === stamp) baseline.set(path, { stamp, version, mode })
     }
   }
   const folder = baselinesFolder(dataDir)

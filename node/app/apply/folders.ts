@@ -3,7 +3,6 @@ import fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { hasLinkAbove, parentsOf, statOf } from '../../files/tree/disk.ts'
-import { beforeUmask } from './modes.ts'
 import type { Decision } from './plan.ts'
 
 export interface Folder {
@@ -19,15 +18,17 @@ export function foldersAboveWrites(writes: readonly Decision[]): Folder[] {
   const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
   const folders: Folder[] = []
   const seen = new Set<string>()
+  const entries = new Set(writes.flatMap(({ path, type, from }) => (type === 'folder' && from !== '' ? path : [])))
   for (const file of writes.filter(({ action }) => action !== 'delete'))
     for (let { path, from } = file; !seen.has(dirname(path)); ) {
       path = dirname(path)
       from = basename(dirname(from)) === basename(path) ? dirname(from) : ''
       seen.add(path)
+      if (entries.has(path)) break
       const isNew = statOf(path) === undefined || [...parentsOf(path), path].some((each) => deleted.has(each))
       const returned = from === '' ? undefined : statOf(from)
       if (returned?.isDirectory() === true)
-        folders.push({ path, isNew, mode: beforeUmask(returned.mode), mtimeMs: returned.mtimeMs })
+        folders.push({ path, isNew, mode: returned.mode, mtimeMs: returned.mtimeMs })
       else if (isNew) folders.push({ path, isNew })
       if (!isNew) break
     }

@@ -26,7 +26,7 @@ const ChangeSchema = z.object({
   isUndone: z.boolean(),
   /** Where the job's bytes were appended. `after` is then their digest. */
   appended: z.object({ at: z.number(), end: z.number() }).optional(),
-  /** The mode of a deleted directory. */
+  /** The mode of a deleted directory, and of an entry that got another mode in place. */
   mode: z.number().optional(),
   /** The earlier result that got the replaced file back. See `large-files.ts`. */
   returnedTo: z.string().optional(),

@@ -104,10 +104,10 @@ export class LargeFiles {
  * no crash can lose it. A confined node could keep such a file open and write to it later, so its files are copied.
  * @returns whether the result should give up its file
  */
-export async function stageFile(from: string, staged: string, mode: number, replaced?: Stats): Promise<boolean> {
+export async function stageFile(from: string, staged: string, mode: number): Promise<boolean> {
   const source = statOf(from)
   if (source?.isSymbolicLink() === true) throw new Error('it was moved out of the result, and has been deleted since')
-  const fd = createFile(staged, mode, replaced)
+  const fd = createFile(staged, mode)
   if (!isLarge(source) || source.nlink > 1 || isNodeWritten(from) || hasLinkAbove(from)) {
     await copy(from, fd)
     return isLarge(source) && source.dev === statOf(staged)?.dev
@@ -123,7 +123,7 @@ export async function stageFile(from: string, staged: string, mode: number, repl
   if (isCloned || tryLink(from, staged)) {
     if (statOf(staged)?.gid !== created.gid) fs.lchownSync(bytesOf(staged), -1, created.gid)
     fs.chmodSync(bytesOf(staged), created.mode & 0o777)
-  } else await copy(from, createFile(staged, mode, replaced))
+  } else await copy(from, createFile(staged, mode))
   return !isCloned && source.dev === created.dev
 }
 

@@ -53,9 +53,10 @@ export interface Entry {
   path: string
   from: string
   info: Stats | undefined
+  hasEntries: boolean
 }
 
-/** The files, links and empty directories of a member's result. */
+/** The files, links and directories of a member's result. */
 export function* entriesOf(folder: string, record: JobRecord): Generator<Entry> {
   const places = placesOf(folder, record)
   const names = [...places.keys()]
@@ -64,6 +65,6 @@ export function* entriesOf(folder: string, record: JobRecord): Generator<Entry> 
     const info = statOf(from)
     const children = info?.isDirectory() === true ? namesIn(from) : []
     for (const child of children) names.push(`${name}/${child}`)
-    if (children.length === 0) yield { name, path: localPathOf(name, places, record), from, info }
+    yield { name, path: localPathOf(name, places, record), from, info, hasEntries: children.length > 0 }
   }
 }

@@ -4,6 +4,7 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 import { databasePathOf, journalsOf } from './databases.ts'
 import { type EntryType, parentsOf, targetIn } from '../../files/tree/disk.ts'
 import { isCode, isInCache, isLoadedCode, isLoadedSetting } from './loading.ts'
+import { modeAfter } from './modes.ts'
 import { type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
 /** A file, a link or an empty directory of a member's result. What the job has deleted has no `version` or `from`. */
@@ -28,6 +29,7 @@ export interface Local {
   type: EntryType
   version: string
   stamp: string
+  mode: number
   /** Whether it has changed since the submission. */
   isChanged: boolean
   /** Whether the user has changed it since the submission. */
@@ -61,6 +63,12 @@ export interface Append {
   arrivedBytes: number
 }
 
+/** The user's entry that a new one stands in for, because the job has renamed or replaced it. */
+export interface Origin {
+  path: string
+  mode: number
+}
+
 /** The jobs that wrote a path without this job having seen it. */
 export interface Overlap {
   /** The one that was submitted last. */
@@ -78,6 +86,9 @@ export interface Facts extends Surroundings {
   appends: ReadonlyMap<string, Append>
   /** By path, where an overlapping job has written too. */
   overlaps: ReadonlyMap<string, Overlap>
+  /** By path, where the job has moved an entry to. */
+  origins: ReadonlyMap<string, Origin>
+  umask: number
   /** Whether the user has named this job, so that its version may replace that of a later one. */
   isRequested: boolean
   /** Questions that concern every file. */
@@ -89,7 +100,7 @@ export interface Facts extends Surroundings {
   approvals: readonly Approval[]
   /** The uploaded files that the user has deleted or renamed since, and that must not come back. */
   removed: ReadonlySet<string>
-  /** The directories that the job has removed, but that hold something here which it did not get. */
+  /** The directories that the job has moved or removed, but that hold something here which it did not get. */
   occupied: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
   pinned: ReadonlySet<string>
@@ -112,6 +123,7 @@ export type KeepReason =
   | 'conflict'
   | 'overlap'
   | 'occupied'
+  | 'moved'
   | 'database'
   | 'open'
   | 'pinned'
@@ -125,9 +137,11 @@ export type KeepReason =
 
 export interface Decision extends Returned {
   /** `same`: this machine has it already. `keep`: what is here stays, and the file stays in the result. */
-  action: 'add' | 'append' | 'replace' | 'delete' | 'same' | 'keep'
+  action: 'add' | 'append' | 'replace' | 'chmod' | 'delete' | 'same' | 'keep'
   reason?: KeepReason
   append?: Append | undefined
+  /** Set if the entry takes over the owner and the other attributes of one of the user's. `mode` is its new one. */
+  origin?: Origin | undefined
   /** An overlapping job that wrote this path too, so that the project cannot have the changes of both. */
   rival?: string | undefined
   /** With `same`: whether it gets the time that it has in the result. */
@@ -143,6 +157,22 @@ export interface Decision extends Returned {
 
 /** Returns one decision for each path. One that becomes or stops being a directory has its deletion first. */
 export function planApply(facts: Facts): Decision[] {
+  return withWholeMoves(withWholeRetypings(facts))
+}
+
+/** A file is not deleted if its content would then be at none of the places that the job gave it. */
+export function withWholeMoves(plan: readonly Decision[]): Decision[] {
+  const files = plan.filter((file) => !isDeletion(file) && file.type === 'file')
+  const stranded = new Set(files.flatMap(({ action, version }) => (action === 'keep' ? version : [])))
+  for (const { action, version } of files) if (action !== 'keep') stranded.delete(version)
+  return plan.map((file): Decision => {
+    const { action, local } = file
+    const isStranded = action === 'delete' && local?.isEmpty === false && stranded.has(local.version)
+    return isStranded ? { ...file, action: 'keep', reason: 'moved', questions: [] } : file
+  })
+}
+
+function withWholeRetypings(facts: Facts): Decision[] {
   const retyped = retypedPaths(facts.returned)
   if (retyped.size === 0) return decideEach(facts)
   const retypedAt = (path: string): string | undefined => [...parentsOf(path), path].find((step) => retyped.has(step))
@@ -198,14 +228,20 @@ function decideEach(facts: Facts): Decision[] {
     byPath.get(path)?.some((other) => other.version !== version) === true ||
     ((type !== 'folder' || version === '') && parents.has(path)) ||
     parentsOf(path).some((parent) => byPath.get(parent)?.some((other) => other.type !== 'folder'))
+  const isOccupied = (path: string): boolean =>
+    facts.occupied.size > 0 && [...parentsOf(path), path].some((step) => facts.occupied.has(step))
 
   const decide = (file: Returned): Decision => {
-    const known = { ...file, local: facts.local.get(file.path), append: facts.appends.get(file.path), questions: [] }
+    const { path } = file
+    const local = facts.local.get(path)
+    const known = { ...file, local, append: facts.appends.get(path), origin: originOf(file, facts), questions: [] }
+    if (isOccupied(path)) return { ...known, action: 'keep', reason: 'occupied' }
     if (isConflict(file)) return { ...known, action: 'keep', reason: 'conflict' }
     if (file.type === 'other') return { ...known, action: 'keep', reason: 'unsafe' }
-    const overlap = known.append === undefined ? facts.overlaps.get(file.path) : undefined
+    const overlap = known.append === undefined ? facts.overlaps.get(path) : undefined
     const same = ifAlreadyHere(known, overlap, facts, protection)
-    if (same !== undefined) return same
+    if (same !== undefined && !changesMode(known)) return same
+    if (same !== undefined) return withMode(same, facts, protection, approved)
     const reason = protectedReason(file, protection) ?? obstacleOf(file, facts)
     if (reason !== undefined) return { ...known, action: 'keep', reason }
     const rival = overlap?.job
@@ -216,7 +252,27 @@ function decideEach(facts: Facts): Decision[] {
   return withWholeDatabases(plan, facts.local)
 }
 
-/** Undefined unless this machine has the job's change. */
+function originOf(file: Returned, { local, origins, umask }: Facts): Origin | undefined {
+  if (isDeletion(file) || (file.type !== 'file' && file.type !== 'folder')) return undefined
+  const here = local.get(file.path)
+  const own = here?.type === file.type ? { path: file.path, mode: here.mode } : undefined
+  const origin = here?.version === file.version ? own : (origins.get(file.path) ?? own)
+  return origin && { path: origin.path, mode: modeAfter(file, origin.mode, umask) }
+}
+
+export function changesMode({ path, local, origin }: Pick<Decision, 'path' | 'local' | 'origin'>): boolean {
+  return origin?.path === path && local !== undefined && (origin.mode & 0o777) !== (local.mode & 0o777)
+}
+
+/** For an entry whose content this machine has. */
+function withMode(file: Decision, facts: Facts, protection: Protection, approved: ReadonlySet<string>): Decision {
+  const isForeign = [...parentsOf(file.path), file.path].some((step) => facts.local.get(step)?.isForeign)
+  const reason = protectedReason(file, protection) ?? (isForeign ? 'other-owner' : undefined)
+  if (reason !== undefined) return { ...file, action: 'keep', reason }
+  return withQuestions({ ...file, action: 'chmod' }, facts, approved)
+}
+
+/** Undefined unless this machine has the content that the job wrote. */
 function ifAlreadyHere(
   file: Omit<Decision, 'action'>,
   overlap: Overlap | undefined,
@@ -310,7 +366,6 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
   if (isOtherType && !isDeletion(file)) return 'other-type'
   if (local.isEdited && !facts.appends.has(path)) return 'changed'
-  if (isDeletion(file) && [...parentsOf(path), path].some((step) => facts.occupied.has(step))) return 'occupied'
   if (facts.hardLinked.has(path) && !isDeletion(file)) return 'hard-link'
   return facts.pinned.has(path) ? 'pinned' : undefined
 }

@@ -1,5 +1,6 @@
 /** What applying and undoing share: a path is changed only if it is still as it was found, and no database is torn. */
 import { dirname } from 'node:path'
+import { type Adoption, copyExtendedAttributes, setOwnerAndMode } from '../../files/tree/attributes.ts'
 import { parentsOf, stampOf, startsWith, statOf, versionOf } from '../../files/tree/disk.ts'
 import {
   type Batch,
@@ -12,7 +13,7 @@ import {
 import { DATABASE_HEADER, databasePathOf, openDatabases } from './databases.ts'
 import type { Journal } from './journal.ts'
 import { copyWithTime, isSameFile, type LargeFiles, type Moved, tryLink } from './large-files.ts'
-import type { KeepReason } from './plan.ts'
+import type { KeepReason, Origin } from './plan.ts'
 
 export const FOLDER = 'folder'
 export const ABSENT = { version: '', stamp: '' }
@@ -22,12 +23,15 @@ export type Step = Write & {
   /** The version that the path gets. */
   version: string
   found: { version: string; stamp: string }
+  /** Set if the new entry takes over the attributes of another. */
+  origin?: Origin | undefined
   /** Set if the new file comes from a result that is to give it up. */
   moved?: Moved
   /** Set if the old file has gone back to the result that it came from. */
   givenBack?: Moved
   /** Where the old file was saved. */
   saved?: string
+  isSavedAsCopy?: boolean
   /** Set if the step was not made. */
   outcome?: Outcome
 }
@@ -61,9 +65,12 @@ export async function carryOut(steps: readonly Step[], options: StepOptions): Pr
   const stagingPath = (path: string): string => journal.stagingPath(path)
   const prepare = async (batch: Batch<Step>): Promise<void> => {
     await batch.forEach(async (step) => void (step.found.version !== '' && (await check(step))))
+    await adoptAttributes(batch, journal)
+    await keepMovesWhole(batch)
     await keepDatabasesWhole(steps, batch)
     await batch.forEach(async (step) => await release(step, options))
-    const saved = steps.flatMap((step) => step.saved ?? [])
+    await keepAttributesOfCopies(batch.writes)
+    const saved = batch.writes.flatMap((step) => step.saved ?? [])
     if (saved.length > 0) await syncPaths([...saved, journal.folder])
   }
   try {
@@ -107,6 +114,47 @@ async function check(step: Step): Promise<void> {
   step.found = { version, stamp: stampOf(info) }
 }
 
+async function adoptAttributes(batch: Batch<Step>, journal: Journal): Promise<void> {
+  const adoptions = new Map<Step, Adoption>()
+  for (const step of batch.writes) {
+    const { path, type, origin } = step
+    if (origin === undefined || batch.errors.has(step)) continue
+    adoptions.set(step, {
+      path: type === 'folder' ? path : journal.stagingPath(path),
+      from: origin.path,
+      mode: origin.mode
+    })
+  }
+  await copyExtendedAttributes([...adoptions.values()])
+  // A directory's files matter more than its owner.
+  for (const [{ type }, adoption] of adoptions)
+    if (type === 'folder') setOwnerAndMode({ ...adoption, mode: adoption.mode | 0o700 })
+  await batch.forEach((step) => {
+    const adoption = adoptions.get(step)
+    if (adoption !== undefined && !setOwnerAndMode(adoption)) throw new Skipped('other-owner')
+  })
+}
+
+/** The plan does the same for the files that it leaves out. */
+async function keepMovesWhole({ errors, forEach }: Batch<Step>): Promise<void> {
+  const failed = [...errors].filter(([{ type }, error]) => type === 'file' && outcomeOf(error).action === 'keep')
+  const stranded = new Set(failed.map(([{ version }]) => version))
+  if (stranded.size === 0) return
+  await forEach((step) => {
+    if (isRemoval(step) && stranded.has(step.found.version)) throw new Skipped('moved')
+  })
+}
+
+/** A file that is saved on another file system is a copy, which has only the mode. */
+async function keepAttributesOfCopies(steps: readonly Step[]): Promise<void> {
+  const copies = steps.flatMap(({ path, saved = '', isSavedAsCopy }): Adoption[] => {
+    const mode = isSavedAsCopy === true ? statOf(path)?.mode : undefined
+    return mode === undefined ? [] : [{ path: saved, from: path, mode: mode & 0o777 }]
+  })
+  await copyExtendedAttributes(copies)
+  for (const copy of copies) setOwnerAndMode(copy)
+}
+
 /** Puts the old file where it outlasts the step: back into the result that it came from, and into the journal. */
 async function release(step: Step, { journal, large, isUndoable }: StepOptions): Promise<void> {
   const { path, found } = step
@@ -117,7 +165,8 @@ async function release(step: Step, { journal, large, isUndoable }: StepOptions):
   if (isUndoable) {
     const saved = journal.savedPath(path)
     removeLeftover(saved)
-    if (!tryLink(path, saved) && step.givenBack === undefined) await copyWithTime(path, saved)
+    step.isSavedAsCopy = !tryLink(path, saved) && step.givenBack === undefined
+    if (step.isSavedAsCopy) await copyWithTime(path, saved)
     step.saved = saved
   }
   // A new hard link changes the ctime.

@@ -8,7 +8,6 @@ import { INSTALLED_IN } from '../../core/installation.ts'
 import { TrackedFiles } from '../../files/archive/git-repository.ts'
 import { targetProblem } from '../../files/archive/names.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
-import { readDeleted } from '../../files/transfer/result-notes.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -16,8 +15,6 @@ import { findAppend } from './appends.ts'
 import { type Baseline, isAsSent, readBaseline, sizeOf } from './baseline.ts'
 import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
 import {
-  type EntryType,
-  hasLinkAbove,
   inodeOf,
   linkVersion,
   namesIn,
@@ -30,30 +27,21 @@ import {
   typeOf,
   versionOf
 } from '../../files/tree/disk.ts'
+import { deletedSinceBackup, deletionOf, deletionsOf, occupiedOf, readRemovals } from './deletions.ts'
 import { Journal } from './journal.ts'
 import { LargeFiles } from './large-files.ts'
 import { readApprovals, readLedger, readWritten, type Written } from './ledger.ts'
 import { isCode } from './loading.ts'
+import { originsOf } from './moves.ts'
 import { Overlaps } from './overlap.ts'
 import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
-import {
-  type Append,
-  type Doubt,
-  type Facts,
-  foldersAbove,
-  type Local,
-  type Overlap,
-  pathsByType,
-  type Returned
-} from './plan.ts'
+import { type Append, type Doubt, type Facts, foldersAbove, type Local, type Overlap, type Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
 import { type JobRecord, recentJobs, rootOf, UNDO_MS } from './record.ts'
 
 const MAX_KEPT_FILE_BYTES = 32 * 1024
 /** The memory for the content of a result's small files. */
 const MAX_KEPT_BYTES = 128 << 20
-/** Python and macOS leave these in a directory that was merely read. */
-const LITTER = ['__pycache__', '.DS_Store']
 
 export interface ResultToApply {
   dataDir: string
@@ -76,18 +64,28 @@ export async function survey(result: ResultToApply): Promise<Facts> {
   const baseline = readBaseline(dataDir, record.job)
   const ledger = readLedger(dataDir, rootOf(record))
   const written = readWritten(dataDir, rootOf(record), ledger)
-  const returned: Returned[] = []
-  for (const folder of folders) {
-    for (const file of await returnedIn(folder, result)) returned.push(file)
-    for (const file of await deletedIn(folder, record, baseline, ledger)) returned.push(file)
-  }
   const journal = new Journal(dataDir, record.job)
+  const removals = await readRemovals(folders, record, baseline)
+  const found: Found[] = []
+  for (const folder of folders) for (const file of await returnedIn(folder, result)) found.push(file)
+  const changes = [
+    ...found.filter(({ hasEntries }) => !hasEntries),
+    ...deletionsOf(removals.deleted, record, baseline, ledger)
+  ]
   // A provider that could not pack its files returns none, which does not show that the job has deleted them.
-  if (returned.length > 0 && journal.isSupersededBy(folders)) {
+  if (changes.length > 0 && journal.isSupersededBy(folders)) {
     checkNotContinued(result)
-    for (const file of deletedSinceBackup(returned, journal, record)) returned.push(file)
+    for (const file of deletedSinceBackup(changes, journal, record)) changes.push(file)
   }
-  const local = await localEntries(returned, result, baseline, written, journal)
+  const local = await localEntries(changes, result, baseline, written, journal)
+  const origins = originsOf(changes, removals, baseline, local)
+  const occupied = occupiedOf(changes, removals.remade, { record, baseline, origins })
+  // Its entries bring a directory along, but not the attributes of a moved one, nor a new mode.
+  const needsEntry = ({ path, mode, hasEntries }: Found): boolean =>
+    hasEntries === true && (local.has(path) ? baseline.has(path) && (mode & 0o755) !== 0o755 : origins.has(path))
+  // The result may have nothing of a directory that the job has made anew.
+  const emptied = [...removals.remade].filter((path) => occupied.has(path) && !found.some((file) => file.path === path))
+  const returned = [...changes, ...found.filter(needsEntry), ...emptied.map((path) => deletionOf(path, 'folder'))]
   const existing = returned.flatMap(({ path }) => (local.get(path)?.type === 'file' ? path : []))
   const others = new Overlaps(dataDir, record, ledger)
   const overlaps = new Map<string, Overlap>()
@@ -113,13 +111,15 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     local,
     appends: await appendsOf(returned, record, { baseline, local, overlaps, written, journal }),
     overlaps,
+    origins,
+    umask: process.umask(),
     isRequested: result.isRequested,
     doubts,
     tmp: record.tmp,
     codeFolders: codeFoldersOf(local, record, written),
     approvals: readApprovals(dataDir, record, result.providers),
     removed: new Set(result.isRequested ? [] : returned.flatMap((file) => (isRemoved(file) ? file.path : []))),
-    occupied: occupiedOf(returned),
+    occupied,
     pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing)),
     hardLinked: hardLinkedOf(existing, baseline)
   }
@@ -157,16 +157,6 @@ async function appendsOf(
   return appends
 }
 
-/** Also the removed directories above them, since a directory moves as a whole. */
-function occupiedOf(returned: readonly Returned[]): Set<string> {
-  const deletions = returned.filter(({ from }) => from === '')
-  const deleted = new Set(deletions.map(({ path }) => path))
-  const hasMore = ({ path, type }: Returned): boolean =>
-    type === 'folder' && namesIn(path).some((name) => !deleted.has(join(path, name)) && !LITTER.includes(name))
-  const steps = deletions.filter(hasMore).flatMap(({ path }) => [...parentsOf(path), path])
-  return new Set(steps.filter((step) => deleted.has(step)))
-}
-
 function hardLinkedOf(returned: readonly string[], baseline: Baseline): Set<string> {
   const linked = returned.filter((path) => baseline.has(path) && inodeOf(path) !== undefined)
   if (linked.length === 0) return new Set()
@@ -179,13 +169,15 @@ async function realPathsOf(paths: readonly string[]): Promise<string[]> {
   return await Promise.all([...new Set(paths)].map(async (path) => await realPathOf(path).catch(() => resolve(path))))
 }
 
-async function returnedIn(folder: string, { dataDir, record, folders, signal }: ResultToApply): Promise<Returned[]> {
+type Found = Returned & { hasEntries?: boolean }
+
+async function returnedIn(folder: string, { dataDir, record, folders, signal }: ResultToApply): Promise<Found[]> {
   const large = new LargeFiles(dataDir)
   const places = placesOf(folder, record)
-  const returned: Returned[] = []
+  const returned: Found[] = []
   const pause = pacer()
   let roomBytes = Math.floor(MAX_KEPT_BYTES / folders.length)
-  for (const { name, path, from, info } of entriesOf(folder, record)) {
+  for (const { name, path, from, info, hasEntries } of entriesOf(folder, record)) {
     await pause()
     signal?.throwIfAborted()
     const moved = info?.isSymbolicLink() === true ? large.movedFrom(from) : undefined
@@ -207,7 +199,8 @@ async function returnedIn(folder: string, { dataDir, record, folders, signal }: 
       mode: info?.mode ?? 0,
       mtimeMs: info?.mtimeMs ?? 0,
       arrivedAtMs: info?.ctimeMs,
-      content
+      content,
+      hasEntries
     })
   }
   return returned
@@ -222,39 +215,6 @@ async function readReturned(
   const chunks: Buffer[] = []
   const version = await versionOf(from, info, (chunk) => chunks.push(chunk)).catch(() => '')
   return { version, content: isKept && chunks.length === 1 ? chunks[0] : undefined }
-}
-
-/** A job can delete only what it has got. Behind a link, the same path is another file. */
-async function deletedIn(
-  folder: string,
-  { job, workingDir }: JobRecord,
-  baseline: Baseline,
-  ledger: ReadonlyMap<string, Written>
-): Promise<Returned[]> {
-  return (await readDeleted(folder)).flatMap((name) => {
-    const path = resolve(workingDir, name)
-    const info = baseline.has(path) && !hasLinkAbove(path) ? statOf(path) : undefined
-    const wasFolder = baseline.get(path)?.version === 'folder'
-    const entry = ledger.get(path)
-    // Two jobs may have taken the same file from a directory of tasks.
-    if (info === undefined && baseline.has(path) && !wasFolder && entry?.version === '' && entry.job !== job)
-      return deletionOf(path, 'file')
-    // An earlier apply has already changed its type.
-    return info?.isDirectory() === wasFolder ? deletionOf(path, typeOf(info)) : []
-  })
-}
-
-/** What the job's backup has added to the project, and the job has deleted or renamed afterwards. */
-function deletedSinceBackup(returned: readonly Returned[], journal: Journal, { project }: JobRecord): Returned[] {
-  const { files, folders } = pathsByType(returned)
-  return journal.changes.flatMap(({ path, before }) => {
-    const info = before === '' && isWithin(path, project) && !hasLinkAbove(path) ? statOf(path) : undefined
-    return info === undefined || (info.isDirectory() ? folders : files).has(path) ? [] : deletionOf(path, typeOf(info))
-  })
-}
-
-function deletionOf(path: string, type: EntryType): Returned {
-  return { path, from: '', type, version: '', mode: 0, mtimeMs: 0 }
 }
 
 /** A later job has done the work since the backup again, so the newer files would repeat it. */
@@ -328,6 +288,7 @@ async function localEntries(
       type: version === 'unreadable' ? 'other' : typeOf(info),
       version,
       stamp,
+      mode: info.mode,
       isChanged,
       isEdited: isChanged && !isReturned,
       wasSentWithContent: sent !== undefined && sizeOf(sent) > 0,

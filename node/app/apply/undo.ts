@@ -3,6 +3,7 @@ import { hasLinkAbove, parentsOf, stampOf, statOf, targetIn, versionOf } from '.
 import { removeLeftover } from '../../files/tree/writer.ts'
 import { undoAppend } from './appends.ts'
 import { databasePathOf, journalsOf, openDatabases } from './databases.ts'
+import { setMode } from './in-place-writer.ts'
 import type { Change, Journal } from './journal.ts'
 import { copyWithTime, isSameFile, stageFile, tryLink } from './large-files.ts'
 import type { KeepReason } from './plan.ts'
@@ -42,25 +43,41 @@ export async function undoChanges(journal: Journal, isDryRun: boolean): Promise<
   )
 }
 
-/** An append has no steps, and is undone at once. */
 async function reversalOf(change: Change, isFreed: boolean, journal: Journal, isDryRun: boolean): Promise<Reversal> {
-  const { path, before, after, appended } = change
+  const { path, before, after, appended, mode } = change
   if (!isDryRun) removeLeftover(journal.stagingPath(path))
   const keep = (reason: KeepReason): Reversal => ({ change, undone: { action: 'keep', reason }, steps: [] })
   if (!isFreed && hasLinkAbove(path)) return keep('through-link')
   const info = isFreed ? undefined : statOf(path)
   const version = info === undefined ? '' : await versionOf(path, info).catch(() => 'unreadable')
-  if (version === before) return { change, steps: [] }
-  if (appended !== undefined) {
-    const isUndone = await undoAppend(change, appended, isDryRun).catch(() => false)
-    return isUndone ? { change, undone: { action: 'restore' }, steps: [] } : keep('changed')
+  if (appended !== undefined || (before === after && mode !== undefined)) {
+    const action = await reverseInPlace(change, version, isDryRun).catch(() => 'keep' as const)
+    return action === 'keep' ? keep('changed') : { change, ...(action && { undone: { action } }), steps: [] }
   }
+  if (version === before) return { change, steps: [] }
   if (version !== after && version !== '') return keep('changed')
   const found = { version, stamp: stampOf(info) }
   const isRemoved = version !== '' && (before === '' || before === FOLDER || version === FOLDER)
   const steps: Step[] = isRemoved ? [{ path, type: 'nothing', version: '', found }] : []
   if (before !== '') steps.push(restoringStep(change, isRemoved ? ABSENT : found, journal))
   return { change, undone: { action: before === '' ? 'remove' : 'restore' }, steps }
+}
+
+/** An append and a new mode are undone at once. Undefined if there is nothing to do. */
+async function reverseInPlace(
+  change: Change,
+  version: string,
+  isDryRun: boolean
+): Promise<Undone['action'] | undefined> {
+  const { path, before, appended, mode } = change
+  const hasOtherMode = mode !== undefined && mode !== statOf(path)?.mode
+  if (version === before && !hasOtherMode) return undefined
+  if (version !== before && appended === undefined) return 'keep'
+  // The mode comes first, because it may give the right to write.
+  if (hasOtherMode && !isDryRun) setMode(path, mode)
+  return version === before || (appended !== undefined && (await undoAppend(change, appended, isDryRun)))
+    ? 'restore'
+    : 'keep'
 }
 
 async function keepDatabasesWhole(reversals: readonly Reversal[]): Promise<void> {
@@ -86,8 +103,8 @@ async function reverse(reversals: readonly Reversal[], journal: Journal): Promis
   for (const reversal of reversals)
     for (const { outcome } of reversal.steps) if (outcome?.action === 'keep') reversal.undone = outcome
   const finished = reversals.filter(
-    ({ change: { path, after }, undone }) =>
-      undone?.action !== 'keep' && !(after === FOLDER && statOf(path)?.isDirectory())
+    ({ change: { path, before, after }, undone }) =>
+      undone?.action !== 'keep' && !(after === FOLDER && before !== FOLDER && statOf(path)?.isDirectory())
   )
   await journal.revise(finished.map(({ change }) => change.previous ?? { ...change, isUndone: true }))
 }
@@ -105,8 +122,12 @@ function restoringStep({ path, before, mode, returnedTo }: Change, found: Step['
     // The saved file may be another name of the result's, and have been edited there.
     const isSaved = statOf(saved) !== undefined && (isInResult || !isSameFile(saved, from))
     if (!isSaved && !isInResult) throw new Error('only the last replaced version of a large file is kept')
-    if (isSaved && !tryLink(saved, staged)) await copyWithTime(saved, staged)
-    if (isInResult && (isSaved || (await stageFile(from, staged, returned.mode, statOf(path)))))
+    const isLinked = isSaved && tryLink(saved, staged)
+    if (isSaved && !isLinked) await copyWithTime(saved, staged)
+    const model = isSaved ? saved : path
+    const modelMode = isLinked ? undefined : statOf(model)?.mode
+    if (modelMode !== undefined) step.origin = { path: model, mode: modelMode & 0o777 }
+    if (isInResult && (isSaved || (await stageFile(from, staged, returned.mode))))
       step.moved = { from, version: before, mode: returned.mode & 0o777, mtimeMs: returned.mtimeMs }
   }
   const step: Step = { ...base, type: 'file', create, mtimeMs: (statOf(saved) ?? statOf(returnedTo ?? ''))?.mtimeMs }

@@ -3,8 +3,8 @@ import fs from 'node:fs'
 import { hasLinkAbove, inodeOf, stampOf, statOf, targetIn } from '../../files/tree/disk.ts'
 import { createFile, removeLeftover, setTime } from '../../files/tree/writer.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { writeAppends } from './append-writer.ts'
 import { type Folder, foldersAboveWrites, removeEmptyFolders } from './folders.ts'
+import { writeInPlace } from './in-place-writer.ts'
 import type { Change, Journal } from './journal.ts'
 import { isLarge, isSameFile, type LargeFiles, stageFile, tryLink } from './large-files.ts'
 import { beforeUmask } from './modes.ts'
@@ -40,9 +40,9 @@ export async function writePlan(
   }
   await recordOutcome(steps, earlier, journal, large)
 
-  const appended = await writeAppends(plan, times, journal, large)
+  const inPlace = await writeInPlace(plan, times, journal, large)
   for (const file of plan) if (file.action === 'same') await finishUnchanged(file, times, journal, large)
-  return plan.map((file) => ({ ...file, ...(appended.get(file) ?? stepOf.get(file)?.outcome) }))
+  return plan.map((file) => ({ ...file, ...(inPlace.get(file) ?? stepOf.get(file)?.outcome) }))
 }
 
 function timesOf(plan: readonly Decision[], folders: readonly Folder[], journal: Journal): Times {
@@ -56,13 +56,13 @@ function stepsOf(writes: readonly Decision[], times: Times): Map<Decision, Step>
   const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
   const stagedByInode = new Map<string, string>()
   const stepOf = (file: Decision): Step => {
-    const { path, version, local = ABSENT } = file
+    const { path, version, origin, local = ABSENT } = file
     if (file.action === 'delete') return { path, type: 'nothing', version, found: local }
     const base = { path, version, mtimeMs: times.get(file.mtimeMs), found: deleted.has(path) ? ABSENT : local }
     const target = targetIn(version)
     if (target !== undefined) return { ...base, type: 'link', target }
-    if (file.type === 'folder') return { ...base, type: 'folder', mode: beforeUmask(file.mode) }
-    const step: Step = { ...base, type: 'file', create: (staged) => stage(file, step, staged, stagedByInode) }
+    if (file.type === 'folder') return { ...base, type: 'folder', origin, mode: firstModeOf(file) }
+    const step: Step = { ...base, type: 'file', origin, create: (staged) => stage(file, step, staged, stagedByInode) }
     return step
   }
   return new Map(writes.map((file) => [file, stepOf(file)]))
@@ -70,15 +70,19 @@ function stepsOf(writes: readonly Decision[], times: Times): Map<Decision, Step>
 
 /** @param stagedByInode the staged file for each hard-linked file of the result */
 async function stage(file: Decision, step: Step, staged: string, stagedByInode: Map<string, string>): Promise<void> {
-  const { path, from, version, content, mtimeMs } = file
-  const mode = beforeUmask(file.mode)
-  const replaced = step.found === ABSENT ? undefined : statOf(path)
-  if (content !== undefined) return writeAndClose(createFile(staged, mode, replaced), content)
+  const { from, version, content, mtimeMs } = file
+  const mode = firstModeOf(file)
+  if (content !== undefined) return writeAndClose(createFile(staged, mode), content)
   const inode = inodeOf(from)
   const twin = stagedByInode.get(inode ?? '')
   if (twin !== undefined && tryLink(twin, staged)) return
-  if (await stageFile(from, staged, mode, replaced)) step.moved = { from, version, mode: file.mode & 0o777, mtimeMs }
+  if (await stageFile(from, staged, mode)) step.moved = { from, version, mode: file.mode & 0o777, mtimeMs }
   if (inode !== undefined) stagedByInode.set(inode, staged)
+}
+
+/** An entry that takes over the rights of another is private until it has them. */
+function firstModeOf({ mode, origin }: Decision): number {
+  return origin === undefined ? beforeUmask(mode) : 0o600
 }
 
 function writeAndClose(fd: number, content: Buffer): void {
@@ -89,10 +93,10 @@ function writeAndClose(fd: number, content: Buffer): void {
   }
 }
 
-function folderStep({ path, isNew, mode, mtimeMs = 0 }: Folder, times: Times): Step {
+function folderStep({ path, isNew, mode = 0o755, mtimeMs = 0 }: Folder, times: Times): Step {
   // The user may have added to the directory since the job did.
   const time = Math.max(times.get(mtimeMs) ?? Date.now(), isNew ? 0 : (statOf(path)?.mtimeMs ?? 0))
-  return { path, type: 'folder', version: FOLDER, found: ABSENT, mode, mtimeMs: time }
+  return { path, type: 'folder', version: FOLDER, found: ABSENT, mode: beforeUmask(mode), mtimeMs: time }
 }
 
 /** Resolves with what the journal had at each of these paths. */

@@ -14,6 +14,8 @@ export const LEFT_OUT_NOTE = 'swarm-left-out.txt'
 const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
 /** Lists the uploaded files that the program deleted or renamed. */
 const DELETED_NOTE = 'swarm-deleted.txt'
+/** Follows a directory in that list if the program has made another of the same name. */
+export const REMADE_MARK = '*'
 /** Lists the files whose local names differ from their names on the provider. */
 export const RENAMED_NOTE = 'swarm-renamed.txt'
 /** Says what a restarted job has done with its restored files. The requester reads and removes it. */

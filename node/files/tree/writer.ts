@@ -33,6 +33,7 @@ export interface WriteOptions<W> {
 }
 
 export interface Batch<W> {
+  writes: readonly W[]
   /** Why each write that is left out was not made. */
   errors: Map<W, unknown>
   /** Runs a step for each write that is still to be made. A write whose step throws is left out. */
@@ -109,7 +110,7 @@ export async function writeTree<W extends Write>(
     await forEach(folders, stage)
     await forEach(entries, stage)
     await syncFiles([...staged].flatMap(([write, path]) => (write.type !== 'link' && !errors.has(write) ? path : [])))
-    await prepare?.({ errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
+    await prepare?.({ writes, errors, forEach: async (step) => await forEach([...removals, ...entries], step) })
     await forEach([...removals, ...entries], commit)
   } finally {
     for (const [write, path] of staged) if (write.type !== 'move') removeLeftover(path)

@@ -27,10 +27,11 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   conflict: 'the providers returned different versions',
   overlap: 'a job that was submitted later also wrote it',
   occupied: 'the job moved or removed a directory that has other files here',
+  moved: 'the job moved it to a place that is not applied',
   'through-link': 'it would be written through a link',
   'other-type': 'one side has a directory where the other has a file',
   'hard-link': 'it has a hard link here, which the job got as a separate file. Use a symlink',
-  'other-owner': 'it belongs to another user',
+  'other-owner': 'it belongs to another user or group',
   unsafe: 'it is unreadable, or a link that leaves the result',
   unconfirmed: 'it needs your yes',
   failed: 'it could not be written'
@@ -52,6 +53,7 @@ const VERBS = {
   add: 'added',
   append: 'appended to',
   replace: 'replaced',
+  chmod: 'changed the mode of',
   delete: 'deleted',
   restore: 'restored',
   remove: 'removed'

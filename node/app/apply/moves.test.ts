@@ -1,0 +1,146 @@
+/** What a job renames, replaces or protects stays the user's file, and a move arrives whole or not at all. */
+import { spawnSync } from 'node:child_process'
+import fs from 'node:fs'
+import { join, relative } from 'node:path'
+import test from 'ava'
+import { type Job, Machine, readTree, type Tree } from './_machine.ts'
+import { isComplete } from './apply.ts'
+import { LARGE_BYTES } from './large-files.ts'
+import { modeAfter } from './modes.ts'
+import type { Decision } from './plan.ts'
+
+const deleting = (...names: string[]): Tree => ({ 'swarm-deleted.txt': names.map((name) => `${name}\n`).join('') })
+const inResult = (job: Job, name: string): string => join(job.folders[0] ?? '', name)
+const modesOf = (machine: Machine, ...names: string[]): string[] =>
+  names.map((name) => (fs.statSync(join(machine.project, name)).mode & 0o7777).toString(8))
+const reasonsOf = (machine: Machine, files: Decision[]): Tree =>
+  Object.fromEntries(files.flatMap(({ path, reason }) => (reason ? [[relative(machine.project, path), reason]] : [])))
+
+for (const [command, before, inJob, umask, after] of [
+  ['nothing', 0o660, 0o644, 0o022, 0o660],
+  ['chmod 600', 0o664, 0o600, 0o022, 0o600],
+  ['chmod a-w', 0o660, 0o444, 0o022, 0o440],
+  ['chmod +x', 0o640, 0o755, 0o022, 0o750],
+  ['chmod +x', 0o644, 0o755, 0o077, 0o744],
+  ['chmod -x', 0o775, 0o644, 0o022, 0o664],
+  ['chmod 6755', 0o644, 0o6755, 0o022, 0o755],
+  ['nothing', 0o4755, 0o755, 0o022, 0o755]
+] as const)
+  test(`${command} turns ${before.toString(8)} into ${after.toString(8)} with the umask ${umask.toString(8)}`, (t) => {
+    t.is(modeAfter({ type: 'file', mode: inJob }, before, umask), after)
+  })
+
+test('private files stay private when they are renamed, and a chmod is applied and undone', async (t) => {
+  const before = { 'patients/list': 'a', diary: 'b', grades: 'c', 'keys/a': 'd', log: 'e\n' }
+  using machine = new Machine(before)
+  for (const [name, mode] of Object.entries({ patients: 0o2750, diary: 0o600 }))
+    fs.chmodSync(join(machine.project, name), mode)
+  const moved = deleting('patients', 'patients/list', 'diary')
+  const job = await machine.run([{ ...moved, 'cohort/list': 'a', old: 'b', grades: 'c', 'keys/b': '', log: 'e\nf\n' }])
+  for (const [name, mode] of Object.entries({ grades: 0o600, keys: 0o700, log: 0o400 }))
+    fs.chmodSync(inResult(job, name), mode)
+  t.true(isComplete(await job.apply(), job.record, true))
+  t.deepEqual(modesOf(machine, 'cohort', 'old', 'grades', 'keys', 'log'), ['2750', '600', '600', '700', '400'])
+  t.true((await job.apply()).every(({ action }) => action === 'same'))
+  await job.undo()
+  t.deepEqual(readTree(machine.project), before)
+  t.deepEqual(modesOf(machine, 'diary', 'grades', 'keys', 'log'), ['600', '644', '755', '644'])
+  t.deepEqual(await job.undo(), [])
+})
+
+test('the recorded mode serves if an interrupted apply has deleted the old name', async (t) => {
+  using machine = new Machine({ diary: 'b' })
+  fs.chmodSync(join(machine.project, 'diary'), 0o600)
+  const job = await machine.run([{ ...deleting('diary'), old: 'b' }])
+  fs.rmSync(join(machine.project, 'diary'))
+  await job.apply()
+  t.deepEqual(modesOf(machine, 'old'), ['600'])
+})
+
+const PYTHON = `import os, struct, sys
+def describe(path):
+    info = os.stat(path)
+    return info.st_uid, info.st_gid, info.st_mode, [(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))]
+def protect(path):
+    os.chown(path, 1234, 4321)
+    entries = [(1, 7 if os.path.isdir(path) else 6, -1), (2, 6, 1235), (4, 0, -1), (16, 6, -1), (32, 0, -1)]
+    os.setxattr(path, "system.posix_acl_access", struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *each) for each in entries))
+    os.setxattr(path, "user.note", path.encode())
+print([globals()[sys.argv[1]](path) for path in sys.argv[2:]])`
+
+function python(cwd: string, ...args: string[]): string | undefined {
+  const { status, stdout } = spawnSync('python3', ['-c', PYTHON, ...args], { cwd, encoding: 'utf8' })
+  return status === 0 ? stdout : undefined
+}
+
+function canProtect(): boolean {
+  using machine = new Machine({ a: '' })
+  return python(machine.project, 'protect', 'a') !== undefined
+}
+
+const attributesTest = canProtect() ? test : test.skip
+
+attributesTest('[needs root, Python and ACLs] the owner, the ACL and extended attributes stay', async (t) => {
+  t.timeout(120_000)
+  using machine = new Machine({ replaced: '1', large: '2', renamed: '3', log: '4', 'folder/file': '5' })
+  const names = ['replaced', 'large', 'renamed', 'log', 'log', 'folder', 'folder/file']
+  python(machine.project, 'protect', ...names)
+  const before = python(machine.project, 'describe', ...names)
+  const moved = deleting('renamed', 'folder', 'folder/file')
+  const job = await machine.run([
+    { ...moved, replaced: 'a', large: 'b', new: '3', log: '', 'log.1': '4', 'old/file': '5' }
+  ])
+  fs.truncateSync(inResult(job, 'large'), LARGE_BYTES)
+  t.true(isComplete(await job.apply(), job.record, true))
+  t.regex(before ?? '', /1234, 4321.*posix_acl_access.*user\.note/)
+  t.is(python(machine.project, 'describe', 'replaced', 'large', 'new', 'log', 'log.1', 'old', 'old/file'), before)
+  t.like(readTree(machine.project), { replaced: 'a', new: '3', 'log.1': '4' })
+  await job.undo()
+  const files = names.filter((name) => name !== 'folder')
+  t.regex(python(machine.project, 'describe', ...files) ?? '', /^(.*?1234, 4321.*?posix_acl_access){6}/)
+})
+
+const LEFT_OUT: Record<string, { result: Tree; edit?: Tree; answer?: boolean }> = {
+  'a hidden directory of the home': { result: { 'swarm-home/.archive/notes': 'text' } },
+  'a file that the user has written': { result: { new: 'text' }, edit: { new: 'mine' } },
+  'a place that the user declines': { result: { 'swarm-tmp/notes': 'text' }, answer: false }
+}
+
+for (const [place, { result, edit = {}, answer }] of Object.entries(LEFT_OUT))
+  test(`a file that the job moved to ${place} is not deleted`, async (t) => {
+    using machine = new Machine()
+    await (await machine.run([{ notes: 'text', other: 'gone' }])).apply()
+    const job = await machine.run([{ ...deleting('notes', 'other'), ...result }])
+    for (const [name, text] of Object.entries(edit)) fs.writeFileSync(join(machine.project, name), text)
+    const files = await job.apply({ isRequested: false, confirm: async () => answer ?? true })
+    t.deepEqual(readTree(machine.project), { notes: 'text', ...edit })
+    t.like(reasonsOf(machine, files), { notes: 'moved' })
+    t.false(isComplete(files, job.record, false))
+  })
+
+const REMADE: Record<string, { unsent: Tree; result: Tree; stays: boolean }> = {
+  'is moved aside': { unsent: { 'run/a.pt': '1' }, result: { 'old/config': 'old', 'run/config': 'new' }, stays: true },
+  'is moved aside, and gets the same names again': {
+    unsent: { 'run/a.pt': '1' },
+    result: { 'old/config': 'old', 'run/config': 'new', 'run/a.pt': '2' },
+    stays: true
+  },
+  'is emptied': { unsent: { 'run/deep/a.pt': '1' }, result: deleting('run/*', 'run/config'), stays: true },
+  'is emptied, and gets the same names again': {
+    unsent: { 'run/a.pt': '1' },
+    result: { 'run/config': 'new', 'run/a.pt': '2' },
+    stays: false
+  },
+  'has only sent files': { unsent: {}, result: { 'old/config': 'old', 'run/config': 'new' }, stays: false }
+}
+
+for (const [what, { unsent, result, stays }] of Object.entries(REMADE))
+  test(`a directory that ${what} ${stays ? 'stays whole' : 'is applied'}`, async (t) => {
+    using machine = new Machine({ '.gitignore': '*.pt\n', 'run/config': 'old', ...unsent })
+    const before = readTree(join(machine.project, 'run'))
+    const job = await machine.run([{ ...deleting('run/*'), ...result }])
+    const files = await job.apply()
+    t.is(isComplete(files, job.record, true), !stays)
+    t.deepEqual(readTree(join(machine.project, 'run')), stays ? before : readTree(inResult(job, 'run')))
+    t.deepEqual(new Set(Object.values(reasonsOf(machine, files))), new Set(stays ? ['occupied'] : []))
+  })
