@@ -1,6 +1,6 @@
 /** Steps with `swarm run --` in front leave the project as the local commands do. `TEST_ROWS` selects sandboxes. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { readTree, type Tree, writeTree } from '../../node/app/apply/_machine.ts'
@@ -75,6 +75,21 @@ for (const row of ROWS)
       t.is(code, 0, stderr)
       t.deepEqual(filesOf(folder), filesOf(local.folder), stderr)
     }
+  })
+
+for (const row of ROWS)
+  test(`${NEEDS} ${row.sandbox}: a directory with unsent files is written into, but stays whole if it is made anew`, async (t) => {
+    t.timeout(TIMEOUT_MS)
+    const { folder, submit } = makeProject(`remade-${row.sandbox}`, row)
+    writeTree(folder, { 'out/old.log': 'unsent', 'kept/old.log': 'unsent', 'kept/deep/a': 'sent', 'kept/b': 'sent' })
+    const first = await submit('echo 1 > out/a; rm kept/b; echo 1 > kept/deep/c; chmod 700 kept', '--yes')
+    t.is(first.code, 0, first.stderr)
+    t.is(statSync(join(folder, 'kept')).mode & 0o777, 0o700)
+    const before = filesOf(folder)
+    const { code, stderr } = await submit('rm -r out; mkdir out; echo 2 > out/b', '--yes')
+    t.is(code, 125, stderr)
+    t.regex(stderr, /directory that has other files here: .*out/)
+    t.deepEqual(filesOf(folder), before)
   })
 
 test(`${NEEDS} a detached job is applied by waiting for it, or by the next attached submission`, async (t) => {

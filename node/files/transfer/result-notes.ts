@@ -55,7 +55,7 @@ export async function summarizeMissing(folder: string, leftOut: readonly string[
 export async function summarizeLeftBehind(folder: string): Promise<string> {
   const left = summarize((await readNote(folder, LEFT_BEHIND_NOTE)).split('\n'), LEFT_BEHIND_NOTE)
   const deleted = new Set((await readNote(folder, DELETED_NOTE, MAX_DELETED_BYTES)).split('\n'))
-  const tops = [...deleted].filter((path) => !deleted.has(posix.dirname(path)))
+  const tops = [...deleted].filter((path) => !deleted.has(posix.dirname(path)) && posix.basename(path) !== REMADE_MARK)
   return joinLeftBehind(left, summarize(tops, DELETED_NOTE))
 }
 

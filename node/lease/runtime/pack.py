@@ -210,7 +210,9 @@ def find_work():
     try:
         tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
         in_work = split_at_subdir(tops) if SUBDIR else [(WORK, "work", tops)]
-        notes.put_deleted(os.path.relpath(path, SUBDIR or ".") for path in changes.deleted(WORK, given["sent"], True))
+        remade = [f"{path}/*" for path in changes.remade(WORK, given["sent"], given["layer"])]
+        gone = [*changes.deleted(WORK, given["sent"], True), *remade]
+        notes.put_deleted(os.path.relpath(path, SUBDIR or ".") for path in gone)
         in_image = [find_in_image()] if WORKDIR else []
         return [*in_work, *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:

@@ -7,6 +7,7 @@ that was written. On others it is a copy, which is compared with what was sent.
 import functools
 import os
 import stat
+import subprocess
 
 from _swarm_files import prepared, volumes
 from _swarm_files.placeholders import is_placeholder
@@ -21,6 +22,9 @@ _VIRTUALENV_MARKERS = ("pyvenv.cfg", "conda-meta")
 _CACHES = (".cache", ".ipynb_checkpoints")
 # The sign of a cache, which many programs put into theirs: https://bford.info/cachedir/
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
+# Made after the copy, where `/work` is one.
+_COPIED = f"{ROOT}/ray/.work-copied"
+_NAMES_PER_CALL = 1000
 _GIT_INDEX = ".git/index"
 _PACKAGE_INDEX = b"http://127.0.0.1:20080/pypi/"
 _LOCK_CHANGED = "uv locked other packages, from the provider's index; run `uv lock` on your machine"
@@ -115,6 +119,34 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
             elif is_complete:
                 for parent, subfolders, names in os.walk(entry.path):
                     yield from (os.path.join(parent, name)[len(sent) + 1 :] for name in sorted(subfolders + names))
+
+
+def remade(work: str = WORK, sent: str = SENT, layer: str = LAYER) -> "list[str]":
+    """The uploaded folders that the program has moved or removed, and then made anew."""
+    touched: list[tuple[str, os.stat_result]] = []
+    folders = [""]
+    for folder in folders:
+        for entry in os.scandir(os.path.join(sent, folder)):
+            now = _lstat(os.path.join(work, folder, entry.name)) if entry.is_dir(follow_symlinks=False) else None
+            if now is not None and stat.S_ISDIR(now.st_mode):
+                folders.append(f"{folder}{entry.name}/")
+                if now.st_mtime_ns != entry.stat().st_mtime_ns:
+                    touched.append((folder + entry.name, now))
+    if os.path.ismount(layer):
+        # An overlay shows the number of the uploaded folder for as long as it is that folder.
+        return [path for path, now in touched if now.st_ino == getattr(_lstat(os.path.join(layer, path)), "st_ino", None)]
+    mark = _lstat(_COPIED)
+    paths = [path for path, _ in touched]
+    return [] if mark is None else [path for path, born in zip(paths, _birth_times(work, paths)) if born > mark.st_mtime]
+
+
+def _birth_times(folder: str, paths: "list[str]") -> "list[float]":
+    """Python has no `statx`. A time is 0 on a file system that keeps none."""
+    times: list[float] = []
+    for at in range(0, len(paths), _NAMES_PER_CALL):
+        command = ["/usr/bin/stat", "--format=%.9W", "--", *paths[at : at + _NAMES_PER_CALL]]
+        times += map(float, subprocess.check_output(command, cwd=folder, env={}).split())
+    return times
 
 
 def mark_built():

@@ -44,7 +44,7 @@ _RUNTIME_FILES = {
     r"|tmp(?!_[a-z]{3})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}",
 }
 # The default home is `/ray`, which has more of them.
-_OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part)-.*"
+_OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part|work)-.*"
 
 _MAX_NAMED = 50
 # Measuring a download of millions of files must not hold up the result.

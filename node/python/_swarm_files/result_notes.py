@@ -2,7 +2,8 @@
 
 swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. Both
 fail the run. Outside of `$SWARM_OUTPUT`, swarm-left-behind.txt takes that rest, since no content is lost with it.
-swarm-deleted.txt names every uploaded entry that is gone. For swarm-restored.txt, see `restored.py`.
+swarm-deleted.txt names every uploaded entry that is gone, and `FOLDER/*` for a folder that was made anew.
+For swarm-restored.txt, see `restored.py`.
 After a crash, swarm-output.txt names the files of `$SWARM_OUTPUT`, which a new job cannot continue.
 """
 

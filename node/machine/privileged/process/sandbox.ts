@@ -31,7 +31,7 @@ const NOT_READY_MODE = 0o1755
 
 /** Copies entry by entry, since `cp -a sent/. work` would clear the sticky bit too early. */
 const COPY_WORK =
-  'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} + && chmod 0755 work'
+  'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} + && : > ray/.work-copied && chmod 0755 work'
 
 /** The script that links a venv. It is copied into the sandbox, because installers in the job run it too. */
 const LINKED_VENV = new URL('./supervisor/linked_venv.py', import.meta.url)
