@@ -35,7 +35,8 @@ export async function noteUnresumable(
   const outputs = new Map<string, string>()
   for (const folder of folders) for (const name of await readOutputs(folder)) outputs.set(join(folder, name), name)
   const isInProject = ({ path }: Decision): boolean => isWithin(path, record.project)
-  const outside = files.filter((file) => !isInProject(file) && file.type !== 'folder')
+  const isCached = ({ path }: Decision): boolean => isWithin(path, join(record.home, '.cache'))
+  const outside = files.filter((file) => !isInProject(file) && !isCached(file) && file.type !== 'folder')
   const paths = [
     ...[...outputs.values()].map((name) => `$SWARM_OUTPUT/${name}`),
     ...outside.map(({ path }) => (isWithin(path, record.home) ? `~/${relative(record.home, path)}` : path))

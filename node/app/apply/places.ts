@@ -42,7 +42,8 @@ function numberedName(area: string, places: Places, workingDir: string): string 
 
 /** The local path of any name in a result, also of one that the result lacks, such as the target of a link. */
 export function localPathOf(name: string, places: Places, { workingDir }: JobRecord): string {
-  const [top = '', ...rest] = name.split('/')
+  // A backup has the files of `$TMPDIR` where they were.
+  const [top = '', ...rest] = name.replace(/^swarm-tmp\/\.tmp(?=\/|$)/, 'swarm-tmp').split('/')
   return join(places.get(top) ?? join(workingDir, top), ...rest)
 }
 

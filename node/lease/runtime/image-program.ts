@@ -1,4 +1,5 @@
 /** Starts a job's program in its image, the way `docker run` would. */
+import { TEMPORARY_FOLDER } from '../../machine/privileged/names.ts'
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { DRIVER_FOLDER } from '../../machine/privileged/image.ts'
 import { isMapWorker, workerStart } from '../image/map-worker.ts'
@@ -28,6 +29,7 @@ function buildImageEnvironment(
     HOME: user.home,
     USER: user.name,
     LOGNAME: user.name,
+    TMPDIR: TEMPORARY_FOLDER,
     ...variables,
     ...own,
     ...jobEnv

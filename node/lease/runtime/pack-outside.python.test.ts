@@ -48,9 +48,9 @@ function resultOf(t: ExecutionContext, script: string, optionsOf: Options = () =
 const CACHES = `
 for name in ".cache/pip/a", ".triton/cache/a", ".nv/ComputeCache/a", ".keras/datasets/a", ".vscode-server/bin/a", ".swarm-mounted": write(f"~/{name}")
 for name in "torchinductor_job/a", "ray/session_1/a", "torchelastic_x1/a", ".swarm-debug/a", "swarm-hostfile-abcd_123": write(f"tmp/{name}")
-write("tmp/tmpabcd_123/_remote_module_non_scriptable.py")
+write("tmp/.tmp/tmpabcd_123/_remote_module_non_scriptable.py")
 for name in ".config/wandb/settings", ".keras/keras.json", ".python_history", ".netrc", ".local/bin/tool", "env/pyvenv.cfg": write(f"~/{name}")
-for name in "tmpx1_2ab9z.json", "tmpx1_2ab9zwandb-media/a", "tmp.aB3dE6gH9j", "pip-unpack-ab12_x9z/a.whl", "uv-0a1b.lock": write(f"tmp/{name}")
+for name in "tmpx1_2ab9z.json", "tmpx1_2ab9zwandb-media/a", "tmp.aB3dE6gH9j", "pip-unpack-ab12_x9z/a.whl", "uv-0a1b.lock": write(f"tmp/.tmp/{name}")
 write("~/build/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55"); write("~/code/__pycache__/a.pyc")
 os.makedirs("tmp/empty/folder"); os.mkfifo("tmp/pipe")
 `
@@ -75,7 +75,7 @@ write("tmp/ray/session_1/log"); write("tmp/ray/tune/model", "12")`
 test("caches, settings, locks, Swarm's own files and what has returned are not named", (t) => {
   const script = `${CACHES}
 for name in "t/session/log", "token", "conda/bin/python", ".lead-files", ".ray-copies/a", ".setup-tmp/a": write(f"~/{name}")
-write("~/.config/tool/settings.json"); write("~/.bash_history"); write("tmp/data.lock", "")
+write("~/.config/matplotlib/rc"); write("~/.bash_history"); write("tmp/data.lock", "")
 write("~/output/a"); write("~/ray_results/run/b")
 write("tmp/run/c"); link(root + "/tmp/run", "work/run"); write("~/d"); link("~/d", "work/d")`
   t.deepEqual(resultOf(t, script), { files: { a: 'x', 'ray_results/run/b': 'x', 'run/c': 'x', d: 'x' }, named: [] })
@@ -133,6 +133,26 @@ test('the home gets only the room that is left, and the rest is named', (t) => {
   t.is(files['model']?.length, 70_000)
   t.is(files['swarm-tmp/small'], 'x')
   t.regex(files['swarm-lost.txt'] ?? '', /^~\/data: .*result limit/)
+})
+
+test('no file in /tmp is dropped for its name, and only known tools lose their hidden files', (t) => {
+  const script = `${CACHES}
+for name in "tmp/tmpfeatures.npy", "tmp/poetry.lock", "tmp/.tmp/named/a", "~/.cache/runs/model", "~/.config/tool/best": write(name)`
+  t.deepEqual(Object.keys(resultOf(t, script, inPlace).files).sort(), [
+    'swarm-home/.cache/runs/model',
+    'swarm-home/.config/tool/best',
+    'swarm-tmp/named/a',
+    'swarm-tmp/poetry.lock',
+    'swarm-tmp/tmpfeatures.npy'
+  ])
+})
+
+test('hidden files of the home take no room from others, and are not counted as lost', (t) => {
+  const script = 'write("~/.cache/runs/large", "a" * 60_000); write("tmp/model", "b" * 70_000)'
+  const { files } = resultOf(t, script, (root) => ({ ...inPlace(root), maxBytes: 100_000 }))
+  t.is(files['swarm-tmp/model']?.length, 70_000)
+  t.regex(files['swarm-left-behind.txt'] ?? '', /^~\/\.cache: .*result limit/)
+  t.false('swarm-lost.txt' in files)
 })
 
 for (const parent of ['tmp', 'ray/home'])

@@ -280,12 +280,28 @@ def find_outside_results():
         return [], given["withoutWork"]
     try:
         places = find_outside()
-        return [
+        found = [
             (folder, area, find_changes(folder, lambda onerror, onskip, area=area: places.written(area, onerror)))
             for area, folder in sorted(places.folders.items())
-        ], ""
+        ]
+        # The hidden files of the home are never applied, so they get the room that is left.
+        hidden = [(folder, area, take_hidden(tops)) for folder, area, tops in found if area == outside.HOME]
+        temporary = [take_temporary(folder, tops) for folder, area, tops in found if area == outside.TMP]
+        return [*found, *temporary, *hidden], ""
     except Exception as error:
         return [], str(error) or repr(error)
+
+
+def take_hidden(tops: dict) -> dict:
+    return {top: tops.pop(top) for top in list(tops) if top.startswith(".")}
+
+
+def take_temporary(tmp: str, tops: dict) -> tuple:
+    inside = {}
+    for time, path, size in tops.pop(outside.TMPDIR, []):
+        name = outside.as_local(outside.TMP, path)
+        inside.setdefault(name.split("/", 1)[0], []).append((time, name, size))
+    return os.path.join(tmp, outside.TMPDIR), outside.TMP, inside
 
 
 def free_name(wanted: str, *taken: dict) -> str:
@@ -315,7 +331,8 @@ def pack_work(out, folder, aside, tops):
         if left.files:
             files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
-            notes.leave_out(label + top, f"{what}{left.reason}", LOST)
+            is_hidden = aside == outside.HOME and top.startswith(".")
+            notes.leave_out(label + top, f"{what}{left.reason}", LEFT_BEHIND if is_hidden else LOST)
 
 
 def changes_meaning(folder, path, taken):
@@ -339,6 +356,8 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
     is_taken = (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders)
     if is_above or is_outside or is_taken:
         name, folders = f"{aside}/{path}", {aside: "", **{f"{aside}/{parent}": parent for parent in parents}}
+    if is_outside and name in out.names and not is_folder:
+        raise ValueError("both /tmp and $TMPDIR have this name")
     for parent, place in folders.items():
         if parent not in out.names:
             out.add_folder(parent, os.lstat(os.path.join(folder, place)))

@@ -10,7 +10,7 @@ import { sitePackages } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
 import { MANAGED_ONLY_FLAGS } from '../environment/startup-files.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
-import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
+import { type JobName, TEMPORARY_FOLDER, TUNNEL_LINK } from '../../machine/privileged/names.ts'
 import type { GpuDevice, Limits, Privileged, SandboxSpec } from '../../machine/privileged/verbs.ts'
 
 /**
@@ -188,7 +188,7 @@ export function sandboxEnvironment(
     USER: 'job',
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
-    TMPDIR: `${root}/tmp`,
+    TMPDIR: root + TEMPORARY_FOLDER,
     PATH: `${root}${SandboxPaths.swarm}/_swarm_bin:${venv}:${root}${home}/.local/bin:${SYSTEM_PATH}`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.

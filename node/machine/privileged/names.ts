@@ -36,6 +36,9 @@ export const UAPI_FOLDER = '/var/run/wireguard'
  */
 export const TUNNEL_LINK = 'swarm0'
 
+/** A job's `$TMPDIR`. It is not `/tmp` itself, so that no file there is taken for a temporary one by its name. */
+export const TEMPORARY_FOLDER = '/tmp/.tmp'
+
 /** Name of the nftables table in the namespace of a job with internet access. */
 export const INSIDE_TABLE = 'swarm'
 

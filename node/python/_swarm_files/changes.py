@@ -30,17 +30,17 @@ _PACKAGE_INDEX = b"http://127.0.0.1:20080/pypi/"
 _LOCK_CHANGED = "uv locked other packages, from the provider's index; run `uv lock` on your machine"
 
 
-def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, has_caches=False):
+def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None, stays=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
     It leaves out mounts, build products, placeholders, sockets, deletions, folders, and files that have only got another mode.
-    It enters no folder that `is_generated`, and with `has_caches`, as for a home, none that `is_cache`.
+    It enters no folder that `stays`, which by default is one that `is_generated`.
     `onerror` gets the `OSError` of each folder that cannot be read, and of a lock that is lost. `onskip` gets the path and
     `lstat` of the rest of what differs from `sent`, except for deletions.
     Paths for which `is_skipped` is true are not looked at.
     """
     is_layer = _has_layer(layer)
-    stays = is_cache if has_caches else is_generated
+    stays = stays or is_generated
     mounted = volumes.mount_points()
     is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
     # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.

@@ -55,7 +55,7 @@ def changed(workdir: str, folder: str = "", root: str = ROOT, **handlers: Any) -
     # Nothing is uploaded to it, so all of the layer is new.
     layer = os.path.normpath(LAYER + prefix)
     if os.path.isdir(layer) and os.listdir(layer):
-        for path, info in changes.changed(root + prefix, "", layer, has_caches=True, **handlers):
+        for path, info in changes.changed(root + prefix, "", layer, stays=changes.is_cache, **handlers):
             if is_result(prefix + path, workdir):
                 yield path, info
 

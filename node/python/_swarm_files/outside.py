@@ -25,24 +25,33 @@ HOME, TMP = "swarm-home", "swarm-tmp"
 LABELS = {HOME: "~", TMP: "/tmp"}
 OUTPUT = f"{ROOT}/ray/output"
 
-# Most tools keep compiled code and downloads in `~/.cache`, which `changes.is_cache` knows. These do not.
-_CACHES = {
-    HOME: r"\.(nv|triton|cupy|tilelang|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models))"
-    r"|\.local/(bin|lib|share/(uv|virtualenv|pipx|mamba))|\.(vscode|cursor)-server|nltk_data|scikit_learn_data",
-    TMP: r"torchinductor_.*|torch_extensions|__autograph_generated_.*|matplotlib-\w{8}|data-gym-cache|(node|v8)-compile-cache.*",
-}
-# What Swarm, Ray and other tools write unasked: their settings, histories, locks and temporary files.
-_RUNTIME_FILES = {
-    HOME: r"\.swarm-.*|sky_workdir|\.(ray|config|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
-    r"|\.keras/keras\.json|\.ssh/known_hosts.*|\.local/(state|share/jupyter)",
-    TMP: r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|slurm-\w{8}|\.graphviz-plugins"
-    r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|checkpoint_tmp_[0-9a-f]{32}.*"
-    r"|torchelastic_.*|torch-shm-dir-.*|ompi\..*|pymp-.*|hsperfdata_.*|[^/]*\.lock|libtpu_lockfile|tpu_logs"
-    r"|pip-[a-z-]+-\w{8}|wandb-\d+-.*|(hf_datasets|pytest-of)-.*|joblib_memmapping_folder_.*|dask-scratch-space.*"
-    r"|\.tensorboard-info|\.X11-unix|\.X\d+-lock|\.ses|mat-debug-\d+\.log|tmpxft_.*"
+# The name of `$TMPDIR` in `/tmp`. Its files return as if they were in `/tmp`, where the local run has them.
+TMPDIR = ".tmp"
+
+# Where known tools keep compiled code and downloads, and what they write unasked: settings, histories and locks.
+_OF_TOOLS_IN_HOME = (
+    r"\.(nv|triton|cupy|tilelang|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models))"
+    r"|\.local/(bin|lib|share/(uv|virtualenv|pipx|mamba))|\.(vscode|cursor)-server|nltk_data|scikit_learn_data"
+    r"|\.cache/(huggingface|torch(_extensions)?|pip|uv|pypoetry|conda|mamba|rattler|wandb|matplotlib|fontconfig|vllm"
+    r"|flashinfer|jax|numba|clip|whisper|kagglehub|modelscope|gdown|llama\.cpp|outlines|ms-playwright|ccache|swarm)"
+    r"|\.config/(matplotlib|wandb|Ultralytics|pip|uv|vllm|ipython|jupyter|procps|htop)"
+    r"|\.swarm-.*|sky_workdir|\.(ray|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
+    r"|\.keras/keras\.json|\.ssh/known_hosts.*|\.local/(state|share/jupyter)"
+)
+# These ignore `$TMPDIR`, or may be started without it.
+_OF_TOOLS_IN_TMP = (
+    r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|\.graphviz-plugins"
+    r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|torchinductor_.*|torchelastic_.*|ompi\..*|hsperfdata_.*"
+    r"|libtpu_lockfile|tpu_logs|\.X11-unix|\.X\d+-lock|\.ses|mat-debug-\d+\.log"
+)
+_TEMPORARY = (
+    r"torch_extensions|__autograph_generated_.*|matplotlib-\w{8}|data-gym-cache|(node|v8)-compile-cache.*"
+    r"|checkpoint_tmp_[0-9a-f]{32}.*|torch-shm-dir-.*|pymp-.*|[^/]*\.lock|pip-[a-z-]+-\w{8}|wandb-\d+-.*"
+    r"|(hf_datasets|pytest-of)-.*|joblib_memmapping_folder_.*|dask-scratch-space.*|\.tensorboard-info|tmpxft_.*"
     # The random names of Python's tempfile, of mktemp and of Rust. A name like tmp_results is the program's own.
-    r"|tmp(?!_[a-z]{3})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}",
-}
+    r"|tmp(?!_[a-z]{3})[a-z0-9_]{8}(\.\w+|wandb.*|cacert\.pem)?|tmp\.[A-Za-z0-9]{10}|\.tmp[A-Za-z0-9]{6}"
+)
+_NO_RESULTS = {HOME: _OF_TOOLS_IN_HOME, TMP: rf"{_OF_TOOLS_IN_TMP}|\{TMPDIR}/({_OF_TOOLS_IN_TMP}|{_TEMPORARY})"}
 # The default home is `/ray`, which has more of them.
 _OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part|work)-.*"
 
@@ -94,12 +103,18 @@ class Outside:
         names = [folder, *(alias for alias, target in self._aliases.folders.items() if target == folder)]
         others = {other[len(name) + 1 :] for name in names for other in self._others if is_within(other, name)}
         own = [_OWN_IN_RAY] if folder == self._scratch else []
-        ignored = re.compile("|".join([_CACHES[area], _RUNTIME_FILES[area], *own]))
+        ignored = re.compile("|".join([_NO_RESULTS[area], *own]))
 
         def is_no_result(path: str) -> bool:
-            return path in others or ignored.fullmatch(path) is not None or is_skipped(path)
+            if path in others or ignored.fullmatch(path) is not None or is_skipped(path):
+                return True
+            return area == TMP and path.endswith(".lock") and _is_empty(f"{folder}/{path}")
 
-        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result, has_caches=True)
+        def stays(place: str) -> bool:
+            # Programs also save results in `~/.cache`.
+            return place != f"{folder}/.cache" and changes.is_cache(place)
+
+        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result, stays=stays)
 
     def measure(self, area: str, returned: Collection[str] = ()) -> list[dict[str, Any]]:
         """What a user could miss in an area, see `by_top`. `returned` has the paths that links have put into the result."""
@@ -113,7 +128,7 @@ class Outside:
             for path, info in self.written(area, is_skipped=is_skipped):
                 if has_content(info):
                     tops.add(path.partition("/")[0])
-                    yield path, info
+                    yield as_local(area, path), info
 
         return [] if self.folders[area] in returned else by_top(LABELS[area], files())
 
@@ -122,10 +137,19 @@ class Outside:
         return is_within(folder, image.ROOT) and not any(is_within(folder, mount) for mount in mounts)
 
 
+def as_local(area: str, path: str) -> str:
+    """The path in an area that the local run would have used."""
+    return path[len(TMPDIR) + 1 :] if area == TMP and path.startswith(f"{TMPDIR}/") else path
+
+
 def _is_in_workdir(folder: str, workdir: str) -> bool:
     path = folder[len(image.ROOT) :]
     is_below = bool(workdir) and is_within(folder, image.ROOT + workdir)
     return is_below and image.is_result(f"{path}/", workdir)
+
+
+def _is_empty(file: str) -> bool:
+    return os.path.isfile(file) and os.path.getsize(file) == 0
 
 
 def has_content(info: os.stat_result) -> bool:

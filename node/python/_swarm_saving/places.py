@@ -151,7 +151,7 @@ class Places:
 
     def _written_in(self, area: str) -> Iterator[tuple[str, os.stat_result]]:
         if self._outside and area in self._outside.folders:
-            return self._outside.written(area)
+            return self._outside.written(area, is_skipped=lambda path: path == ".cache")
         return image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
 
 

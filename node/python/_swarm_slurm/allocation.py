@@ -80,7 +80,7 @@ def job_variables() -> dict[str, str]:
         "SUBMIT_HOST": HOSTS[0],
         "JOB_USER": env.get("USER", ""),
         "CLUSTER_NAME JOB_PARTITION": "swarm",
-        "TMPDIR": f"{ROOT}/tmp",
+        "TMPDIR": f"{ROOT}/tmp/.tmp",
     }
     if "SLURM_NTASKS" in env or "SLURM_NTASKS_PER_NODE" in env:
         values["NTASKS NPROCS"] = tasks

@@ -39,7 +39,7 @@ def sbatch(words: list[str]) -> int:
     if options.seconds:
         os.environ["SLURM_JOB_END_TIME"] = str(int(time.time() + float(options.seconds)))
     node = int(os.environ.get("SWARM_NODE_RANK", 0))
-    with tempfile.TemporaryDirectory(prefix="slurm-", dir=f"{ROOT}/tmp") as state:
+    with tempfile.TemporaryDirectory(prefix=".swarm-slurm-", dir=f"{ROOT}/tmp") as state:
         os.environ.update({**job_variables(), STATE: state})
         for name in [name for name in os.environ if re.fullmatch(MPI_PLACEMENT, name)]:
             del os.environ[name]

@@ -195,7 +195,7 @@ def make_image(folder, store, layers, uid, places, files):
     # It has to be new. After an attempt that failed halfway, the job may have put links there.
     os.mkdir(f"{folder}/root", 0o755)
     prepare_overlay(folder, ("root-scratch", "root-image", "root-layers"), store, uid)
-    os.makedirs("root/tmp", exist_ok=True)
+    os.makedirs("root/tmp/.tmp", exist_ok=True)
     for path, is_folder in places:
         os.makedirs("root" + (path if is_folder else os.path.dirname(path)), 0o755, exist_ok=True)
         if not is_folder:

@@ -4,6 +4,7 @@
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { TEMPORARY_FOLDER } from '../names.ts'
 import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { run } from '../host/command.ts'
@@ -79,6 +80,8 @@ export class SandboxLayout {
 
   makeTemporaryFolders(): void {
     this.own(this.path('tmp'))
+    // An interrupted job may have replaced it with a link.
+    if (!this.isRecovered) this.own(this.root + TEMPORARY_FOLDER)
     const shm = join(this.folder('dev'), 'shm')
     if (!isWritable('/dev/shm')) return this.own(shm)
     this.own(shmOf(this.root))

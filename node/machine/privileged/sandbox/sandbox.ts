@@ -11,7 +11,7 @@ import type { Bind, OpenPaths } from '../arguments/host-paths.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuAccess } from '../gpu/gpu.ts'
-import { nsenterNetworkArgs, type Names, TUNNEL_LINK } from '../names.ts'
+import { nsenterNetworkArgs, type Names, TEMPORARY_FOLDER, TUNNEL_LINK } from '../names.ts'
 import { launch, type Launched } from './launch.ts'
 import {
   ISOLATION_ARGUMENTS,
@@ -111,6 +111,7 @@ function bwrapArguments(
     ...['--hostname', names.hostname],
     ...systemArguments(),
     ...tmpfs('/tmp', spec.limits.tmpMib, supportsSize),
+    ...['--perms', '1777', '--dir', TEMPORARY_FOLDER],
     ...folderArguments('/var', '/run'),
     ...(usesVarTmp ? tmpfs('/var/tmp', spec.limits.tmpMib, supportsSize) : ['--symlink', '/tmp', '/var/tmp']),
     ...etcArguments(names, uid, nameServer),

@@ -12,6 +12,7 @@ import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
 import { restoreSnapshot } from './build-cache.ts'
 import { buildInputs, hostSystemVersion, PER_JOB_VARIABLES } from './build-inputs.ts'
+import { TEMPORARY_FOLDER } from '../../../../machine/privileged/names.ts'
 import type { LeaseLocalPaths } from './local-paths.ts'
 import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
 
@@ -22,12 +23,12 @@ import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
 const SCRATCH_DIR = `${SandboxPaths.ray}/.setup-tmp`
 /**
  * Runs the script with bash, or with sh since many images have no bash. Then symlinks the script's temporary files into
- * /tmp, so that the program finds them in its own `$TMPDIR`.
+ * the program's `$TMPDIR`.
  */
 const shellScript = (root: string): string => `mkdir -p ${root}${SCRATCH_DIR}
 if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin/sh -ec "$1" setup; fi || exit
 for path in ${root}${SCRATCH_DIR}/* ${root}${SCRATCH_DIR}/.[!.]*; do
-  [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
+  [ ! -e "$path" ] || [ -e "${root}${TEMPORARY_FOLDER}/\${path##*/}" ] || ln -s "$path" ${root}${TEMPORARY_FOLDER}/
 done`
 /**
  * The job API routes whose responses are covered by the cache key, and the autoscaler's. If the script uses any other,
