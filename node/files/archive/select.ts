@@ -1,6 +1,6 @@
 /** Selects the entries of a folder to pack, in an order that depends only on their names. */
 import { type Dirent, lstatSync, type Stats } from 'node:fs'
-import { readdir, realpath, stat } from 'node:fs/promises'
+import { opendir, readdir, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { Inclusion } from './include/inclusion.ts'
@@ -147,7 +147,10 @@ export async function selectEntries(
       const rule = inherited ?? (isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined)
       const isLeftOut = isIgnored && !(await isExemptAsTracked(name, child, rules, rule))
       if (inclusion.isInDataset(name, child.entry, isLeftOut)) continue
-      if (isLeftOut && (rules.ignores(child.name, child.isFolder, false) || !inclusion.takes(name, child.isFolder))) {
+      const isExcluded = isLeftOut && rules.ignores(child.name, child.isFolder, false)
+      // A program may expect the directory that it saves into.
+      const isEmpty = async (): Promise<boolean> => child.isFolder && (await hasOnlyFolders(dir, name))
+      if (isExcluded || (isLeftOut && !inclusion.takes(name, child.isFolder) && !(await isEmpty()))) {
         if (isOwn && !isGenerated && rule !== undefined && !inclusion.covers(name))
           await ignored.add(name, child.isFolder, rules, rule)
         continue
@@ -200,6 +203,17 @@ async function listChildren(dir: string, path: string, { leftOut }: Selection): 
     if (path === '' || !isGone(cause)) throw unreadableFileError(dir, path, cause)
     leftOut.push(deletedFileMessage(path))
     return []
+  }
+}
+
+/** Stops at the first file, since an ignored directory may have millions. */
+async function hasOnlyFolders(dir: string, path: string): Promise<boolean> {
+  try {
+    for await (const entry of await opendir(pathIn(dir, path)))
+      if (!entry.isDirectory() || !(await hasOnlyFolders(dir, `${path}/${entry.name}`))) return false
+    return true
+  } catch {
+    return false
   }
 }
 

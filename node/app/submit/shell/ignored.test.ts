@@ -166,7 +166,7 @@ test('more large paths than a job may have datasets share those of their parents
   t.deepEqual(got, Object.keys(files).sort())
 })
 
-test('an offer says where symlinks lead, and brings empty directories along', async (t) => {
+test('an offer says where symlinks lead, and has no empty directory', async (t) => {
   const root = project(t, { '.gitignore': 'data\nout\n', '../disk/a': 'x' })
   for (const name of ['data', 'out']) mkdirSync(join(root, name))
   t.deepEqual(await offered(root), [])
@@ -174,7 +174,17 @@ test('an offer says where symlinks lead, and brings empty directories along', as
   const missing = await missingPaths({ dir: root, root, fields: {}, command: [], env: {} })
   t.deepEqual(
     missing.map(({ name }) => name),
-    [`data -> ${dirname(root)}/disk`, 'out']
+    [`data -> ${dirname(root)}/disk`]
+  )
+})
+
+test('an ignored directory is uploaded if it has no files', async (t) => {
+  const root = project(t, { '.gitignore': 'data\nout\nprivate\n', '.swarmignore': 'private\n', 'data/a': 'x' })
+  for (const name of ['out/deep', 'data/empty', 'private']) mkdirSync(join(root, name), { recursive: true })
+  const { entries } = await selectEntries(root, { maxEntries: 100 })
+  t.deepEqual(
+    entries.flatMap(({ path, type }) => (type === 'folder' ? path : [])),
+    ['out', 'out/deep']
   )
 })
 

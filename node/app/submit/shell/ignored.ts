@@ -26,7 +26,6 @@ const MAX_SIBLINGS = 3
 const MAX_ITEMS = 8
 /** So many paths of an item are compared with the program's words. */
 const MAX_NAMED_PATHS = 50
-const EMPTY = 'empty'
 
 interface Search extends SurveyOptions {
   dir: string
@@ -63,7 +62,6 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
   // A directory whose files are all included is no offer.
   for (const each of included) for (const path of each.includes('*') ? globSync(each) : [each]) without.add(path)
   const missing: Array<Missing & Described> = []
-  let emptyCount = 0
   for (const [key, members] of groups) {
     // A map's inputs must not use up the budget, or their directory would be offered as "many files".
     const skipped = [...without].filter((path) => path.startsWith(`${key}/`)).length
@@ -74,14 +72,11 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
     const name = relative(dir, key)
     const slash = statSync(key, { throwIfNoEntry: false })?.isDirectory() === true ? '/' : ''
     const target = targets.size === 0 ? '' : ` -> ${someNames([...targets].sort(), MAX_SIBLINGS)}`
-    if (size === EMPTY) emptyCount += 1
     const isGroupable = typeof size === 'number' && target === ''
     // A program writes the runs of tools, also if it names them.
-    const isInput =
-      size !== EMPTY &&
-      !relative(root, key)
-        .split('/')
-        .some((part) => RUN_FOLDERS.includes(part))
+    const isInput = !relative(root, key)
+      .split('/')
+      .some((part) => RUN_FOLDERS.includes(part))
     missing.push({
       kind: 'path',
       // A link that leads elsewhere needs new consent.
@@ -92,8 +87,7 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
       fields: { include: [name], ...(!isWithin(key, dir) && { repository: true }) }
     })
   }
-  // A program may save into an empty directory, but that alone is not worth a question.
-  return missing.length === emptyCount ? [] : missing
+  return missing
 }
 
 /** Searches breadth first, and the working directory before the rest. */
@@ -175,11 +169,8 @@ async function sizeOf(
   let sizeBytes = 0
   for (const path of paths) {
     if (looksSecret(path, lstatSync(path).isDirectory(), true)) continue
-    const entriesBefore = budget.entries
     const found = await survey(path, search.rules, search)
     for (const target of found.targets) targets.add(target)
-    const isEmpty = budget.entries === entriesBefore && found.files + found.except.size === 0
-    if (isEmpty && paths.length === 1 && lstatSync(path).isDirectory()) return EMPTY
     files += found.files
     sizeBytes += found.sizeBytes
     // A survey of its own costs about as much as five entries.
