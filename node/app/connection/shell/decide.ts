@@ -190,6 +190,7 @@ function openOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
   const spoken = answers.filter(({ expiresAt }) => expiresAt === undefined)
   return items.filter(
     (item) =>
+      (item.isUnasked !== true || isNamed(item)) &&
       isAllowed(isNamed(item) ? spoken : answers, item) === undefined &&
       !(isDeclined && item.kind !== 'repository' && item.fields.repository === true) &&
       !(isDeclined && isGitHistory(item))

@@ -12,7 +12,7 @@ import { isHomeOrAbove, workingFolder } from '../job/source.ts'
 import { missingEnvironment } from './environment.ts'
 import { missingPaths } from './ignored.ts'
 import { pieceFiles } from './map-inputs.ts'
-import type { Amend, Missing, ShellJob, ShellProject } from './missing.ts'
+import { type Amend, isGitHistory, type Missing, type ShellJob, type ShellProject } from './missing.ts'
 import { isNamed, namedError, namedText, withNamed } from './named.ts'
 import { missingRepository } from './repository.ts'
 import { missingVariables } from './variables.ts'
@@ -49,6 +49,8 @@ export async function findMissing(
   const missing = found.flat().filter((item) => !isDecided(item))
   // A path above the working directory needs the repository, which must not be sent without being named.
   const needsRepository = fields.repository !== true && missing.some((item) => item.fields.repository === true)
+  if (needsRepository)
+    for (const item of missing) if (item.kind === 'repository' && !isGitHistory(item)) item.isUnasked = false
   if (needsRepository && !missing.some(({ kind }) => kind === 'repository'))
     missing.unshift({ kind: 'repository', name: '.', label: 'the repository', fields: { repository: true } })
   return { project, missing: await withNamed(project, missing) }

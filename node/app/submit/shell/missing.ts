@@ -26,6 +26,8 @@ export interface Missing {
   label: string
   /** The fields that send it. Lists add to those that the job has. */
   fields: FieldFlags
+  /** Set if nothing shows that the job needs it. An earlier yes still sends it. */
+  isUnasked?: boolean
   /** The absolute paths by which a program may name an ignored path. */
   paths?: string[]
   /** What the command or its code names of it: a variable, or paths as `.swarmignore` would list them. */

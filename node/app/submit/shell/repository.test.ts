@@ -112,3 +112,19 @@ test('the snapshot for --on covers the repository', async (t) => {
   )
   t.regex(source.dir, /^\/host\/.*\/src$/)
 })
+
+for (const [what, files, command, isAsked] of [
+  ['a plain script', { 'train.py': '# git clone it first\nprint(1)' }, 'python train.py', false],
+  ['a package from git', { 'requirements.txt': 'a @ git+https://example.invalid/a.git' }, 'true', false],
+  ['the command', {}, 'git describe', true],
+  ['the code', { 'train.py': 'subprocess.run(["git", "rev-parse", "HEAD"])' }, 'python train.py', true],
+  ['a declared package', { 'pyproject.toml': 'dependencies = ["mlflow>=2"]' }, 'true', true]
+] as const)
+  test(`git is ${isAsked ? '' : 'not '}offered for ${what}`, async (t) => {
+    const root = project(t, files)
+    const missing = await missingRepository({ dir: root, root, fields: {}, command: ['sh', '-c', command], env: {} })
+    t.deepEqual(
+      missing.map(({ isUnasked }) => !isUnasked),
+      [isAsked, isAsked]
+    )
+  })
