@@ -92,6 +92,14 @@ for (const row of ROWS)
     t.deepEqual(filesOf(folder), before)
   })
 
+test(`${NEEDS} a returned file travels again, even if its name looks like a secret's`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { submit } = makeProject('token')
+  const names = 'runs/page_token.txt runs/secrets/access_token runs/a/token.json'
+  await submit(`mkdir -p runs/secrets runs/a; for name in ${names}; do echo 1 > $name; done`)
+  t.like(await submit(`cat ${names}`), { code: 0, stdout: '1\n1\n1\n' })
+})
+
 test(`${NEEDS} a detached job is applied by waiting for it, or by the next attached submission`, async (t) => {
   t.timeout(TIMEOUT_MS)
   const { swarm, submit, read } = makeProject('detached')

@@ -1,8 +1,11 @@
 /** Finds the files that earlier jobs have returned and that an upload would lack, because they are ignored or large. */
 import { existsSync, type Stats } from 'node:fs'
 import { extname, join, relative, resolve } from 'node:path'
+import { peekText } from '../../../core/disk/text-file.ts'
+import { hasToken } from '../../../core/text/token-formats.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
+import { isWithheld } from '../../../files/archive/include/included.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import { namesIn, parentsOf, stampOf, statOf, versionOf } from '../../../files/tree/disk.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
@@ -73,7 +76,21 @@ export async function findReturned(
 
   const top = fields.repository === true ? root : dir
   const rootRules = await readRules(root)
-  const options = { root, without: taken, env, budget: { entries: 0 } }
+  /**
+   * What must be named, because `--include` would skip it as a possible secret. It has come from a provider, so that
+   * guess protects nothing. Undefined for what `--include` refuses: a cache, a credential file and a dangling link.
+   */
+  const withheldIn = async (path: string): Promise<string[] | undefined> => {
+    if (!existsSync(path)) return undefined
+    const { except } = await survey(path, rootRules, { root, without: taken, env, budget: { entries: Infinity } })
+    if (except.has('')) return undefined
+    const withheld: string[] = []
+    for (const inner of Array.from(except.keys(), (name) => join(path, name))) {
+      const deeper = isOnlyGuessed(inner) ? await withheldIn(inner) : undefined
+      if (deeper !== undefined) withheld.push(inner, ...deeper)
+    }
+    return withheld
+  }
   const visit = async (folder: string, rules: IgnoreRules, isInIgnored: boolean): Promise<void> => {
     const names = namesIn(folder)
     const chosen: string[] = []
@@ -85,16 +102,29 @@ export async function findReturned(
       const isIgnored = isInIgnored || rules.ignores(name, isFolder)
       const sizeBytes = isWithin(path, top) && !isWithin(dir, path) ? await sizeOf(path) : undefined
       if (sizeBytes !== undefined && (isIgnored || sizeBytes > MAX_UPLOADED_BYTES)) {
-        // `--include` refuses a cache, a credential file and a dangling link.
-        if (!existsSync(path) || (await survey(path, rootRules, options)).except.has('')) continue
+        const withheld = await withheldIn(path)
+        if (withheld === undefined) continue
         chosen.push(name)
+        for (const each of withheld) found.include.push(relative(dir, each))
         found.sizeBytes += sizeBytes
       } else if (isFolder) await visit(path, await readRules(path, { rules, name }), isIgnored)
     }
-    for (const word of withPatterns(chosen, names, relative(dir, folder))) found.include.push(word)
+    // A pattern skips what looks like a secret too.
+    const guessed = chosen.filter((name) => isOnlyGuessed(join(folder, name), true))
+    const words = [
+      ...withPatterns(chosen, names, relative(dir, folder)),
+      ...guessed.map((name) => relative(dir, join(folder, name)))
+    ]
+    for (const word of new Set(words)) found.include.push(word)
   }
   await visit(root, rootRules, false)
   return found
+}
+
+function isOnlyGuessed(path: string, readsAny = false): boolean {
+  const info = statOf(path)
+  if (info === undefined || info.isSymbolicLink() || !isWithheld(path, info.isDirectory(), readsAny)) return false
+  return info.isDirectory() || !hasToken(peekText(path))
 }
 
 /** @param all the names in the directory, of which a pattern may match only the chosen ones */
