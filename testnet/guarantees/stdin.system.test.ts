@@ -14,6 +14,8 @@ const FILES = {
   // It waits for another pipe, which must not count as reading.
   'idle.py': 'import subprocess, sys\nsubprocess.check_output([sys.executable, "-c", "import time; time.sleep(1)"])',
   'digest.py': 'import hashlib\nprint(hashlib.sha256(open("/dev/stdin", "rb").read()).hexdigest())',
+  'twice.py':
+    'import os\nprint(os.fstat(0).st_size, [len(open("/dev/stdin").read()) for _ in range(2)], os.lseek(0, 4, 0), input())',
   'count.py': 'import sys\nprint("lines:", len(sys.stdin.readlines()), flush=True)',
   'select_first.py': `import selectors, sys
 selector = getattr(selectors, sys.argv[1])()
@@ -23,6 +25,7 @@ print(sys.stdin.read())`
 }
 /** Each prints the same with and without `swarm run --` as `$RUN`. */
 const EVERYWHERE = `seq 3000000 | $RUN python3 digest.py
+$RUN python3 twice.py < list.txt
 seq 2 | while read -r seed; do $RUN python3 idle.py; echo $seed $?; done`
 const ONCE = `{ read -r first; $RUN python3 idle.py; read -r second; $RUN python3 count.py; cat; } < list.txt
 for kind in Select Poll Epoll; do echo $kind | $RUN python3 select_first.py "$kind"Selector; done
@@ -61,7 +64,7 @@ const swarmRun = (row: Placement, ...flags: string[]): string =>
   ['swarm run --yes --ray=none --wait=5m --timeout=bids=50s', ...network.flagsOf(row), ...flags, '--'].join(' ')
 
 for (const row of ROWS)
-  test(`${NEEDS} ${titleOf(row)}: a pipe is read only if the program reads`, async (t) => {
+  test(`${NEEDS} ${titleOf(row)}: a file stays a file, and a pipe is read only if the program reads`, async (t) => {
     t.timeout(TIMEOUT_MS)
     const name = row.sandbox
     t.is(await shell(name, EVERYWHERE, swarmRun(row, '--quiet')), await shell(name, EVERYWHERE, ''))
@@ -72,10 +75,13 @@ test(`${NEEDS} files, event loops, and pipes that never end behave as locally`, 
   t.is(await shell('once', ONCE, swarmRun(FULL, '--quiet')), await shell('once', ONCE, ''))
 })
 
-test(`${NEEDS} only rank 0 gets the input`, async (t) => {
+test(`${NEEDS} each rank gets the input`, async (t) => {
   t.timeout(TIMEOUT_MS)
-  const script = `seq 3 | $RUN 'echo $NODE_RANK has $(wc -l)' | sort`
-  t.is(await shell('ranks', script, swarmRun(TWO, '--quiet', '--nodes=2', '--per-node')), '0 has 3\n1 has 0\n')
+  const script = `count='echo $NODE_RANK has $(wc -l)'; { seq 2 | $RUN "$count"; $RUN "$count" < list.txt; } | sort`
+  t.is(
+    await shell('ranks', script, swarmRun(TWO, '--quiet', '--nodes=2', '--per-node')),
+    '0 has 2\n0 has 3\n1 has 2\n1 has 3\n'
+  )
 })
 
 const WAIT = 'swarm job wait $job 2>&1; echo "exit $?"'

@@ -9,10 +9,10 @@ import type { Duplex } from 'node:stream'
 import { FrameReader, SentFrameType } from './shell-frames.ts'
 
 /**
- * What `swarm run` has on stdin. A `stream` is a pipe or a file. It is `unread` if it is a pipe, and the command does
- * not stay, or if a repeated job lacks the input of the earlier one.
+ * What `swarm run` has on stdin. A `file` arrives whole before the program starts. A `stream` is a pipe, or the rest of a
+ * file. It is `unread` if it is a pipe, and the command does not stay, or if a repeated job lacks the earlier one's input.
  */
-export const INPUT_KINDS = ['stream', 'terminal', 'unread'] as const
+export const INPUT_KINDS = ['file', 'stream', 'terminal', 'unread'] as const
 export type InputKind = (typeof INPUT_KINDS)[number]
 
 /** The file is a ring of this size, so an input can be larger than the disk. */

@@ -3,6 +3,7 @@
  * through RAY_ADDRESS.
  */
 import type { Writable } from 'node:stream'
+import type { InputKind } from '../../files/transfer/job-input.ts'
 import { failureExcerpt } from '../../core/text/last-words.ts'
 import { identifyProcess } from '../../machine/privileged/host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
@@ -50,7 +51,7 @@ export interface DriverOptions {
    */
   held?: boolean
   /** Whether it reads `Driver.input`. By default it reads /dev/null. */
-  hasInput?: boolean
+  input?: InputKind | undefined
   /** The settings of the job's image. Absent if the program runs directly in the sandbox. */
   image?: ImageSettings
   /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
@@ -96,7 +97,7 @@ export interface Driver {
   /** The host PID of the process that runs the program. */
   readonly pid: number
   readonly exited: Promise<DriverExit>
-  /** See `DriverOptions.hasInput`. A `held` program must have begun. */
+  /** See `DriverOptions.input`. A `held` program must have begun. */
   readonly input: Writable
   /** Releases a program that was started with `held`. */
   begin(): void
@@ -314,7 +315,7 @@ export function followDriver(
     pid: running.pid,
     exited,
     input: running.stdin,
-    begin: () => void (options.hasInput === true ? running.stdin.write('+') : running.stdin.end('\n')),
+    begin: () => void (options.input === undefined ? running.stdin.end('\n') : running.stdin.write('+')),
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
       if (!isSignaled) stopRequested.resolve()

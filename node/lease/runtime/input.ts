@@ -2,6 +2,7 @@
 import type { Writable } from 'node:stream'
 import { pause } from '../../core/waiting.ts'
 import { type InputKind, InputTag } from '../../files/transfer/job-input.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 
 /** The pause between two checks grows with the time that the program has not read. */
 const POLL = { leastMs: 100, share: 0.2, mostMs: 1000 }
@@ -13,6 +14,11 @@ const UNREAD =
   'it read standard input, and --detach sends no pipe, nor is an earlier job’s input repeated; redirect a file, or use `swarm run … < /dev/null` if it needs no input'
 const CUT =
   'its standard input was cut, because `swarm run` had ended, or the job restarted after more than 1 GiB; redirect a file and use --detach, or pass it with --data'
+
+/** Stores all of the input first, so that the program can measure it, seek in it and open it again. */
+export function withInputFile(argv: readonly string[], root: string): string[] {
+  return ['/bin/sh', '-c', 'cat > "$0" && exec "$@" < "$0"', `${root}${SandboxPaths.ray}/.swarm-stdin`, ...argv]
+}
 
 export interface InputOptions {
   kind: InputKind
@@ -31,7 +37,7 @@ export interface InputOptions {
 /** Rejects if the program ends before its input does. */
 export async function feedInput(options: InputOptions): Promise<void> {
   const { kind, pipe, say, onMissing } = options
-  await untilAwaited(options)
+  if (kind !== 'file') await untilAwaited(options)
   if (kind === 'terminal') await say(TERMINAL_PROMPT)
   if (kind === 'unread') await onMissing(UNREAD)
   else if (!(await copy(options))) {

@@ -20,6 +20,7 @@ import { headArguments, type RayNodeOptions, workerArguments } from './ray/argum
 import { openDashboard } from './ray/dashboard.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { type Driver, type DriverOptions, followDriver, MARK_VARIABLE } from './driver.ts'
+import { withInputFile } from './input.ts'
 import { RayError, RayErrorCode } from './errors.ts'
 import { gcsOf, plainLine } from './ray/launcher.ts'
 import { RayPort } from './ray/ports.ts'
@@ -120,9 +121,12 @@ export class RayLease {
   async startDriver(options: DriverOptions): Promise<Driver> {
     // A prestarted (`held`) program needs stdin for `begin`, and `_held.py` then replaces it with /dev/null.
     const withoutInput = options.held === true ? {} : ({ stdin: 'ignore' } as const)
-    const input = options.hasInput === true ? ({ stdin: 'pipe' } as const) : withoutInput
+    const input = options.input === undefined ? withoutInput : ({ stdin: 'pipe' } as const)
     const own = { ...options.own, ...omitUndefined({ [MARK_VARIABLE]: options.backgroundMark }) }
-    const running = await this.#exec(() => ({ ...this.#programSpec({ ...options, own }), ...input }))
+    const running = await this.#exec(() => {
+      const spec = { ...this.#programSpec({ ...options, own }), ...input }
+      return options.input === 'file' ? { ...spec, argv: withInputFile(spec.argv, this.#root) } : spec
+    })
     running.stdin.on('error', () => {})
     const startHelper: StartHelper = (request) =>
       this.#exec(() => shutdownSpec(request, options.stderrFile ?? options.logFile, this.#root))

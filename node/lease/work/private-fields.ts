@@ -81,6 +81,8 @@ export const Reserved = {
   project: 'SWARM_INSTALL_PROJECT',
   declared: 'SWARM_DECLARED',
   stdin: 'SWARM_STDIN',
+  /** Set beside the kind `stream` if the program gets it as a file. */
+  stdinFile: 'SWARM_STDIN_FILE',
   zoneRule: 'SWARM_ZONE_RULE',
   displacedFrom: 'SWARM_DISPLACED_FROM',
   libraryVariables: 'SWARM_LIBRARY_VARIABLES',
@@ -96,6 +98,7 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.volumes,
   Reserved.declared,
   Reserved.stdin,
+  Reserved.stdinFile,
   Reserved.zoneRule,
   Reserved.displacedFrom,
   Reserved.libraryVariables,
@@ -133,6 +136,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(fields.stdin && { [Reserved.stdin]: fields.stdin }),
+    ...(fields.stdin === 'file' && { [Reserved.stdin]: 'stream', [Reserved.stdinFile]: '1' }),
     ...(fields.zoneRule && { [Reserved.zoneRule]: fields.zoneRule }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(fields.localMounts && {
@@ -200,7 +204,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return text === undefined ? undefined : decodeDeclarations(text)
     },
     project: version === undefined ? undefined : { version },
-    stdin: INPUT_KINDS.find((kind) => kind === env[Reserved.stdin]),
+    stdin: Reserved.stdinFile in env ? 'file' : INPUT_KINDS.find((kind) => kind === env[Reserved.stdin]),
     zoneRule: env[Reserved.zoneRule],
     marksStderr: Reserved.marksStderr in env
   }

@@ -34,8 +34,10 @@ function inputOfCommand(isDetached: boolean): Input | undefined {
   if (isatty(0)) return isDetached || isInBackground() ? undefined : { kind: 'terminal' }
   const stats = fstatSync(0)
   if (stats.isCharacterDevice() && stats.rdev === statSync('/dev/null').rdev) return undefined
-  if (!isDetached) return { kind: 'stream' }
   const start = stats.isFile() ? offsetOfStdin() : undefined
+  // A file that has been read from belongs to a loop around the command, or to a script.
+  if (start === 0 && stats.size > 0 && stats.size <= KEPT_INPUT_BYTES) return { kind: 'file', start }
+  if (!isDetached) return { kind: 'stream' }
   if (start === undefined) return { kind: 'unread' }
   if (stats.size - start <= KEPT_INPUT_BYTES) return start < stats.size ? { kind: 'stream', start } : undefined
   throw new UsageError(

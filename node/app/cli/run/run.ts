@@ -197,7 +197,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const { job, archive, image, apt } = submitted
   using feed =
-    input && input.kind !== 'unread' && flags.detach !== true
+    input && input.kind !== 'unread' && input.start === undefined
       ? streamInput(handover.socket, job, input.kind)
       : undefined
   if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))

@@ -15,7 +15,6 @@ import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/logs/live-log.ts'
 import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
-import type { InputKind } from '../../../files/transfer/job-input.ts'
 import { limitsOfUnits } from '../../sandbox/limits.ts'
 import { withLibraryVariables } from '../../../core/library-variables.ts'
 import { DIFFERENCE_NOTE, INPUT_NOTE, NOTE } from '../../../files/transfer/log-notes.ts'
@@ -227,7 +226,7 @@ export class LeaseProgram {
   }
 
   async #prestart(execution: Execution): Promise<Driver | undefined> {
-    if (!isStartupSafeEnv(await this.fetchEnv())) return undefined
+    if (!isStartupSafeEnv(await this.fetchEnv()) || (await this.fields()).stdin === 'file') return undefined
     await this.#options.files.beginLog(this.#logFile(execution.rank))
     return await this.#execute(execution, true)
   }
@@ -281,14 +280,10 @@ export class LeaseProgram {
     return outcome
   }
 
-  /** As with mpirun and torchrun, only rank 0 gets the input. */
-  async #inputKind(rank = 0): Promise<InputKind | undefined> {
-    return rank === 0 ? (await this.fields()).stdin : undefined
-  }
-
+  /** As with srun, each rank gets all of the input. */
   async #feed({ input }: Driver, signal: AbortSignal): Promise<void> {
     const { client, effect, awaitsInput } = this.#options
-    const kind = await this.#inputKind(this.#rank)
+    const { stdin: kind } = await this.fields()
     if (kind === undefined) return
     const say = async (line: string): Promise<void> => await this.say(line).catch(() => {})
     await feedInput({
@@ -353,7 +348,7 @@ export class LeaseProgram {
     const endsWithCommand = info()?.features?.includes(Feature.slurm) === true || isMapWorker(command)
     return await ray.startDriver({
       held,
-      hasInput: (await this.#inputKind(rank)) !== undefined,
+      input: (await this.fields()).stdin,
       backgroundMark: endsWithCommand ? undefined : randomUUID(),
       waitsForRay: this.#options.isAheadOfRay(),
       argv: withProjectPaths(this.#options.mpi?.command(command) ?? command, surroundings.env),
