@@ -38,6 +38,11 @@ export type WrittenOutside = z.infer<typeof WrittenOutsideSchema>
 /** For a provider's answer. A malformed list is dropped, since the result matters more. */
 export const ReportedOutside = WrittenOutsideSchema.optional().catch(undefined)
 
+export const AppendsSchema = z.array(
+  z.object({ name: z.string().max(2048).describe('in the result'), sentBytes: Count.min(1) })
+)
+export type Appends = z.infer<typeof AppendsSchema>
+
 export const ResultUploadSchema = z.object({
   url: z.string(),
   endpoint: z.string().optional(),

@@ -6,7 +6,13 @@ import { all, Count } from '../core/schema.ts'
 import { KnownAsSchema } from './people/schema.ts'
 import { IdleSchema, MemberUsageSchema } from '../core/usage/schema.ts'
 import { JobDataSchema } from '../files/data/schema.ts'
-import { LogPartSchema, ResultUploadSchema, UnsharedField, WrittenOutsideSchema } from '../files/output-schema.ts'
+import {
+  AppendsSchema,
+  LogPartSchema,
+  ResultUploadSchema,
+  UnsharedField,
+  WrittenOutsideSchema
+} from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
 import {
@@ -232,7 +238,11 @@ export const JobSchema = z.object({
     .object(all(z.string(), 'code', 'message'))
     .optional()
     .describe('the error that ended a job which waited for other jobs, as a submission would have got it'),
-  leftOut: z.array(z.string()).optional().describe('what is missing from the results that it waited for')
+  leftOut: z.array(z.string()).optional().describe('what is missing from the results that it waited for'),
+  inherited: z
+    .object({ count: Count, paths: z.array(z.string()).describe('the first ones') })
+    .optional()
+    .describe('what the jobs that it waited for have written or deleted in its working directory')
 })
 
 /** A line of the event log. Events have more fields of their own. */
@@ -311,6 +321,7 @@ const ProviderResultSchema = z.object({
   writtenOutside: WrittenOutsideSchema.optional().describe(
     'what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp`'
   ),
+  appends: AppendsSchema.optional().describe('the uploaded files that the program has only added to'),
   keptUntilAt: z
     .number()
     .optional()

@@ -17,7 +17,7 @@ import { LiveLog } from '../logs/live-log.ts'
 import { LogWriter, openSegments, segmentsOf } from '../logs/log-segments.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import type { LogPartSchema, ResultUploadSchema, WrittenOutside } from '../output-schema.ts'
+import type { Appends, LogPartSchema, ResultUploadSchema, WrittenOutside } from '../output-schema.ts'
 import type { CachedModel } from '../../core/text/cached-model.ts'
 import type { UnsharedFiles } from '../../core/text/unshared.ts'
 import { JobInput } from './job-input.ts'
@@ -74,6 +74,8 @@ export interface UnpackedOutput {
   /** Describes the files of the working directory that did not fit in the result. Absent if there are none. */
   leftBehind?: string
   writtenOutside?: WrittenOutside | undefined
+  /** The uploaded files that the program has only added to. */
+  appends?: Appends | undefined
 }
 
 /** The part of a job's log that one attempt wrote. */
@@ -142,6 +144,8 @@ export interface JobRecord {
   refusal?: { code: string; message: string }
   /** Files missing from the results of the jobs that it depends on. */
   leftOut?: string[]
+  /** What the jobs that it has waited for have written or deleted in its upload. `paths` has only the first ones. */
+  inherited?: { count: number; paths: string[] }
   /** The attempt whose log is at the end of the log file. */
   logAttempt: number
   /**

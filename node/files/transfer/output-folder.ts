@@ -10,7 +10,7 @@ import { copyLogFile } from '../logs/log-segments.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
-import { ReportedOutside, type WrittenOutside } from '../output-schema.ts'
+import { type Appends, AppendsSchema, ReportedOutside, type WrittenOutside } from '../output-schema.ts'
 import {
   addToNote,
   LEFT_OUT_NOTE,
@@ -115,6 +115,7 @@ export interface UnpackedFolder {
   /** A summary of the working directory's files that were not returned. Absent if there are none. */
   leftBehind?: string
   writtenOutside?: WrittenOutside
+  appends?: Appends
   listing: ListedFile[]
 }
 
@@ -193,15 +194,17 @@ export async function unpackInto(
 ): Promise<Omit<UnpackedFolder, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_SPARSE_RATIO * maxBytes, maxDataBytes: maxBytes }
-  let writtenOutside: WrittenOutside | undefined
+  let trailer: Buffer = Buffer.alloc(0)
   const { entries, unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
     ...limits,
     ...(signal && { signal }),
     unsafe: 'leaveOut',
     keepsModes: true,
     isDurable: true,
-    onTrailer: (trailer) => (writtenOutside = writtenOutsideOf(trailer))
+    onTrailer: (bytes) => (trailer = bytes)
   })
+  const writtenOutside = writtenOutsideOf(trailer)
+  const appends = AppendsSchema.safeParse(tryParseJsonObject(trailer.toString())?.['appends']).data
   const reason = await summarizeMissing(tempDir, leftOut)
   const leftBehind = await summarizeLeftBehind(tempDir)
   await addToNote(tempDir, LEFT_OUT_NOTE, leftOut)
@@ -211,6 +214,7 @@ export async function unpackInto(
     reason,
     listing: listingOf(entries),
     ...(leftBehind === '' ? {} : { leftBehind }),
-    ...(writtenOutside && { writtenOutside })
+    ...(writtenOutside && { writtenOutside }),
+    ...(appends && { appends })
   }
 }

@@ -11,6 +11,7 @@ everything else. This process can read no more than the job itself.
 """
 
 import functools
+import itertools
 import json
 import os
 import stat
@@ -40,6 +41,10 @@ sent_folders = {ROOT: ""}
 sent_targets = set()
 # Links that lead out of the folder that they are in, as (path, name, target).
 outward = []
+# The uploaded files that the program has only added to, as `Appends` in `node/files/output-schema.ts`.
+appends = []
+# A requester reads twice as much of the trailer.
+MAX_APPENDS_BYTES = 128 << 10
 VOLUMES = volumes.mount_points()
 aliases = Aliases(given["output"], WORK, WORKDIR, HOME, given.get("projectPath", ""))
 prepared.add_names(aliases.resolve)
@@ -364,7 +369,11 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
     if stat.S_ISLNK(info.st_mode) and not is_outside and (name != own_name(path) or changes_meaning(folder, path, taken)):
         outward.append((source, name, os.readlink(source)))
     elif not is_folder:
+        is_sent = folder in (WORK, os.path.join(WORK, SUBDIR)) and stat.S_ISREG(info.st_mode)
+        sent_bytes = changes.appended_after(source, info, given["sent"] + source[len(WORK) :]) if is_sent else 0
         pack(out, source, name, real_folder, info)
+        if sent_bytes:
+            appends.append({"name": name, "sentBytes": sent_bytes})
 
 
 def pack_ray_results(out: ResultTar) -> None:
@@ -396,8 +405,8 @@ def pack_areas(out, areas, problem, what):
         notes.leave_out(what, str(error) or repr(error), LOST)
 
 
-def describe_outside() -> bytes:
-    """Names what the program wrote that is no result. Empty if there is nothing."""
+def describe_outside() -> list:
+    """Names what the program wrote that is no result."""
     try:
         places = find_outside()
         tops = [] if RETURNS_OUTSIDE else [top for area in places.folders for top in places.measure(area, sent_targets)]
@@ -405,8 +414,15 @@ def describe_outside() -> bytes:
             elsewhere = find_elsewhere_in_image(*places.folders.values())
             tops += outside.by_top("", ((path, info) for path, info in elsewhere if outside.has_content(info)))
     except (OSError, ValueError):
-        return b""
-    return json.dumps({"writtenOutside": outside.largest(tops)}).encode() if tops else b""
+        return []
+    return outside.largest(tops)
+
+
+def trailer() -> bytes:
+    sizes = itertools.accumulate(len(json.dumps(each)) + 2 for each in appends)
+    fitting = [each for each, size in zip(appends, sizes) if size <= MAX_APPENDS_BYTES]
+    fields = {name: value for name, value in (("writtenOutside", describe_outside()), ("appends", fitting)) if value}
+    return json.dumps(fields).encode() if fields else b""
 
 
 # A path of 1024 bytes, the longest that a requester takes, can have 512 folders.
@@ -430,4 +446,4 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
         notes.leave_out(f"~/{ray_results.NAME}", str(error), LOST)
     pack_areas(archive, outside_results, outside_problem, "~ and /tmp")
     notes.put(RESTORED, restored.note())
-    archive.finish(b"" if given["withoutWork"] else describe_outside())
+    archive.finish(b"" if given["withoutWork"] else trailer())

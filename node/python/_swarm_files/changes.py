@@ -121,6 +121,15 @@ def deleted(work=WORK, sent=SENT, is_complete=False):
                     yield from (os.path.join(parent, name)[len(sent) + 1 :] for name in sorted(subfolders + names))
 
 
+def appended_after(path: str, info: os.stat_result, sent: str) -> int:
+    """The size of the uploaded file if the program has only added to its end, and otherwise 0."""
+    before = _lstat(sent)
+    if before is None or not stat.S_ISREG(before.st_mode) or not 0 < before.st_size < info.st_size:
+        return 0
+    # It compares only as much as the first file has.
+    return before.st_size if _have_same_content(sent, path, (info.st_ino, info.st_ctime_ns)) else 0
+
+
 def remade(work: str = WORK, sent: str = SENT, layer: str = LAYER) -> "list[str]":
     """The uploaded folders that the program has moved or removed, and then made anew."""
     touched: list[tuple[str, os.stat_result]] = []
