@@ -14,6 +14,7 @@ import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobInputs, JobRecipe } from '../files/transfer/job-files.ts'
 import type { Parent } from './parent.ts'
 import type { PartOf } from './fields/parts.ts'
+import type { LocalPlaces } from '../files/transfer/result-places.ts'
 import type { InputKind } from '../files/transfer/job-input.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
@@ -143,6 +144,8 @@ export interface JobSubmission extends PartOf<'job'> {
   origin?: JobOrigin | undefined
   /** Names or ids of jobs that have to succeed before this one is offered. Default: none */
   after?: string[] | undefined
+  /** The project's jobs whose results it lacks so far. This job gets the files of those that it waits for. */
+  unapplied?: { root: string; jobs: UnappliedJob[] } | undefined
   /**
    * Set by engines and workloads; see `JobSpec`. `split` allows splitting a model across providers, `earlierStages` is
    * the layer assignment of the job that this one replaces, and `trustsMembers` means that members can run code in each
@@ -376,9 +379,18 @@ export interface ReceiptVerdict {
 /** The fields that decide which providers may run a job. */
 export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'data' | 'datasets' | 'origin'>>
 
+export interface UnappliedJob extends Pick<LocalPlaces, 'project' | 'workingDir' | 'isInPlace'> {
+  job: string
+  /** The jobs whose files it has got in the same way. */
+  continues: string[]
+  /** Why the new job must not get its files. */
+  refusal?: string | undefined
+}
+
 /** The fields of a job that refer to servers. */
 export interface JobSources {
-  data?: ReadonlyArray<Pick<RequestedData, 'path' | 'hub' | 'endpoint' | 'copy' | 'except'>> | undefined
+  unapplied?: JobSubmission['unapplied']
+  data?: ReadonlyArray<Pick<RequestedData, 'path' | 'hub' | 'endpoint' | 'copy' | 'except' | 'placeIn'>> | undefined
   image?: string | undefined
   /** The jobs that it waits for, which may write what it reads. */
   after?: readonly string[] | undefined

@@ -32,6 +32,7 @@ export const SubmittedSchema = z.object({
   job: z.string(),
   archive: PackedSourceSchema,
   restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers'),
+  continues: z.array(z.string()).optional().describe('the jobs of `unapplied` whose files it gets'),
   image: SubmittedImageSchema.optional(),
   apt: SubmittedPackagesSchema.optional()
 })

@@ -682,6 +682,8 @@ export interface SubmittedJob {
   }
   /** the rules that restrict its providers */
   restrictedBy?: Array<string> | undefined
+  /** the jobs of `unapplied` whose files it gets */
+  continues?: Array<string> | undefined
   image?:
     | {
         /** with its digest: `docker.io/library/python:3.12@sha256:…` */
@@ -1064,6 +1066,14 @@ export interface JobState {
     | undefined
   /** what is missing from the results that it waited for */
   leftOut?: Array<string> | undefined
+  /** what the jobs that it waited for have written or deleted in its working directory */
+  inherited?:
+    | {
+        count: number
+        /** the first ones */
+        paths: Array<string>
+      }
+    | undefined
 }
 
 /** The usage record of a lease, signed by both sides. */
@@ -4060,7 +4070,24 @@ export interface Operations {
         | undefined
       notify?: Array<string> | undefined
       marksStderr?: boolean | undefined
-      stdin?: 'stream' | 'terminal' | 'unread' | undefined
+      stdin?: 'file' | 'stream' | 'terminal' | 'unread' | undefined
+      /** the project's jobs whose results it lacks, the oldest first; this job gets the files of those in `after` */
+      unapplied?:
+        | {
+            /** the uploaded directory, on the user's machine */
+            root: string
+            jobs: Array<{
+              job: string
+              project: string
+              workingDir: string
+              isInPlace: boolean
+              /** the jobs whose files it has got in the same way */
+              continues: Array<string>
+              /** why this job must not get its files */
+              refusal?: string | undefined
+            }>
+          }
+        | undefined
       /** if `output` exists, use `output-2` and so on */
       reserveOutput?: boolean | undefined
     }
@@ -4439,6 +4466,14 @@ export interface Operations {
               sizeBytes: number
             }>
           | undefined
+        /** the uploaded files that the program has only added to */
+        appends?:
+          | Array<{
+              /** in the result */
+              name: string
+              sentBytes: number
+            }>
+          | undefined
         /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
         keptUntilAt?: number | undefined
         /** with an empty `folder`: where the result was last downloaded; it may have changed since */
@@ -4465,6 +4500,14 @@ export interface Operations {
                   path: string
                   files: number
                   sizeBytes: number
+                }>
+              | undefined
+            /** the uploaded files that the program has only added to */
+            appends?:
+              | Array<{
+                  /** in the result */
+                  name: string
+                  sentBytes: number
                 }>
               | undefined
             /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
@@ -6228,6 +6271,8 @@ export interface Operations {
       pinned: Array<{
         path: string
         except: Array<string>
+        /** the jobs whose results may still be applied to it */
+        yieldsTo: Array<string>
       }>
     }
   }

@@ -417,7 +417,15 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
     'GET /v1/data/pinned': [
       'List the local paths that unfinished work reads, and that must not change',
-      z.object({ pinned: z.array(z.object({ path: z.string(), except: z.array(z.string()) })) })
+      z.object({
+        pinned: z.array(
+          z.object({
+            path: z.string(),
+            except: z.array(z.string()),
+            yieldsTo: z.array(z.string()).describe('the jobs whose results may still be applied to it')
+          })
+        )
+      })
     ],
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [

@@ -237,6 +237,24 @@ const SubmitFields = z.strictObject({
 export const SubmitSchema = SubmitFields.extend({
   marksStderr: z.boolean().optional(),
   stdin: z.enum(INPUT_KINDS).optional(),
+  unapplied: z
+    .strictObject({
+      root: AbsolutePath.describe("the uploaded directory, on the user's machine"),
+      jobs: z.array(
+        z.strictObject({
+          job: z.string().max(64),
+          project: AbsolutePath,
+          workingDir: AbsolutePath,
+          isInPlace: z.boolean(),
+          continues: z.array(z.string().max(64)).describe('the jobs whose files it has got in the same way'),
+          refusal: z.string().max(1024).optional().describe('why this job must not get its files')
+        })
+      )
+    })
+    .optional()
+    .describe(
+      "the project's jobs whose results it lacks, the oldest first; this job gets the files of those in `after`"
+    ),
   reserveOutput: z.boolean().optional().describe('if `output` exists, use `output-2` and so on')
 }).refine(({ command, image }) => command.length > 0 || image !== undefined, {
   path: ['command'],

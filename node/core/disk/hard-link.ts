@@ -10,7 +10,7 @@ const NO_LINK_CODES = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS', 'EMLINK']
  * Creates a hard link, or a copy if that is impossible. Neither path may be written to afterward.
  * @throws errors from `link` or `copyFile`
  */
-export async function linkOrCopy(from: string, to: string, fsCall = pooledCall): Promise<void> {
+export async function linkOrCopy(from: string | Buffer, to: string | Buffer, fsCall = pooledCall): Promise<void> {
   await fsCall('link', from, to).catch(async (error: NodeJS.ErrnoException) => {
     if (!isLinkUnsupported(error)) throw error
     await copyFile(from, to, constants.COPYFILE_FICLONE)

@@ -55,8 +55,13 @@ export class ConvertedSets {
     return { ...submission, data, origin: { ...submission.origin, paths, results } }
   }
 
+  /** It goes when the job ends. Unlike the rest of the node's directory, it may hold datasets. */
+  dirOf(job: JobId): string {
+    return join(this.#dir, job)
+  }
+
   async remove(job: JobId): Promise<void> {
-    await rm(join(this.#dir, job), { recursive: true, force: true })
+    await rm(this.dirOf(job), { recursive: true, force: true })
   }
 
   /** The jobs that have copies. */

@@ -154,7 +154,7 @@ interface WalkContext extends FoundTree {
 }
 
 /** A large file that has moved into the project leaves an absolute link with its time. A result has no other such link. */
-async function checkMoved(link: string, target: BigIntStats | undefined): Promise<void> {
+export async function checkMoved(link: string, target: BigIntStats | undefined): Promise<void> {
   const path = await readlink(link)
   const { mtimeMs } = await lstat(link)
   if (!path.startsWith('/') || Math.abs(Number(target?.mtimeMs) - mtimeMs) < MOVED_TOLERANCE_MS) return

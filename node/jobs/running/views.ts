@@ -82,6 +82,7 @@ export function jobView(
       othersWaiting: othersWaiting(state.requester, job) || undefined,
       refusal: job.state === JobState.ended ? record?.refusal : undefined,
       leftOut: record?.leftOut,
+      inherited: record?.inherited,
       cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),
       unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
       hazards: hazardsOf(job, record),

@@ -4,6 +4,7 @@
  * job or another node.
  */
 import { Hono } from 'hono'
+import type { JobSources } from '../../../jobs/job.ts'
 import type { ApiContext } from '../context.ts'
 import {
   BucketLoginSchema,
@@ -22,9 +23,13 @@ export function dataRoutes({ node, deputy, pinnedData }: ApiContext) {
   return new Hono()
     .get('/', async (c) => c.json(await node.data.list()))
     .get('/pinned', async (c) => {
-      const sets = [...(await node.sourcesInUse()).flatMap(({ data = [] }) => data), ...((await pinnedData?.()) ?? [])]
-      const pinned = sets.flatMap(({ path = '', copy, except = [] }) =>
-        path.startsWith('/') && copy === undefined ? { path, except } : []
+      const sources = [...(await node.sourcesInUse()), { data: await pinnedData?.() } as JobSources]
+      const pinned = sources.flatMap(({ data = [], unapplied }) =>
+        data.flatMap(({ path = '', copy, except = [], placeIn }) => {
+          // The work gets these jobs' versions in any case.
+          const yieldsTo = placeIn === undefined ? [] : (unapplied?.jobs.map(({ job }) => job) ?? [])
+          return path.startsWith('/') && copy === undefined ? { path, except, yieldsTo } : []
+        })
       )
       return c.json({ pinned })
     })

@@ -18,7 +18,7 @@ const ARCHIVE_FILE = 'source.tar.zst'
 /** Contains the program's environment variables, so only the owner can read it. */
 const SUBMISSION_FILE = 'submission.json'
 
-type Snapshot = JobSubmission & { source: { archive: string } }
+export type Snapshot = JobSubmission & { source: { archive: string } }
 
 /** Packs a submission's code and pins its inputs. The archive is deleted when `use` resolves. */
 export async function withSnapshot<T>(
@@ -62,7 +62,7 @@ export async function saveDeferred(dir: string, snapshot: Snapshot): Promise<voi
 }
 
 /** Call this after the awaited jobs have ended. It clears the datasets' pending flags. */
-export async function readDeferred(dir: string): Promise<JobSubmission> {
+export async function readDeferred(dir: string): Promise<Snapshot> {
   const { data = [], ...stored } = JSON.parse(await readFile(join(dir, SUBMISSION_FILE), 'utf8')) as Snapshot
   return { ...stored, source: { archive: join(dir, ARCHIVE_FILE) }, data: data.map(({ isPending: _, ...set }) => set) }
 }

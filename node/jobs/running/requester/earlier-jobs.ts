@@ -2,6 +2,7 @@
  * Resolves a job's dependencies: the jobs that it waits for, or whose results it reads as a dataset (`--data
  * prep=job:prepare`).
  */
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, isAbsolute } from 'node:path'
 import type { AwaitedJob } from '../../../../protocol/job-spec.ts'
@@ -13,7 +14,13 @@ import { isLocalDataPath, jobAddress, jobInAddress } from '../../../files/data/a
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { DataLibrary } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
-import { type JobRecord, LOG_NAME, onlyInBucket, isSingleOutput } from '../../../files/transfer/job-files.ts'
+import {
+  type JobRecord,
+  LOG_NAME,
+  onlyInBucket,
+  isSingleOutput,
+  type UnpackedOutput
+} from '../../../files/transfer/job-files.ts'
 import { isWithin, pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
@@ -22,6 +29,7 @@ import { jobNamed } from '../../snapshot.ts'
 import { unfinishedAmong } from '../../unfinished.ts'
 import type { History } from '../../history/history.ts'
 import { AwaitedMaps } from '../../awaited-maps.ts'
+import { continuedJobs } from './continuation.ts'
 import { lostOutputs } from './results/lost-outputs.ts'
 import { replacedBy } from './results/replaced-download.ts'
 
@@ -91,10 +99,21 @@ export class EarlierJobs {
         ? { ...set, isPending: true as const }
         : set
     )
-    const jobs = [...(requested.origin?.jobs ?? []), ...inputJobs]
+    const continued = continuedJobs(requested.unapplied?.jobs ?? [], after)
+    const unapplied = requested.unapplied && { ...requested.unapplied, jobs: continued }
+    const jobs = [...(requested.origin?.jobs ?? []), ...inputJobs, ...continued.map(({ job }) => job)]
+    const awaited = unfinished.filter(({ job }) => dependencies.includes(job))
+    // Only a deferred job has a snapshot over which results can be laid.
+    for (const { job } of awaited.length === 0 ? continued : []) awaited.push(await this.awaited(job))
     return {
-      submission: { ...requested, after, data, ...(jobs.length > 0 && { origin: { ...requested.origin, jobs } }) },
-      waitsFor: unfinished.filter(({ job }) => dependencies.includes(job)).map(({ job, name }) => ({ job, name })),
+      submission: {
+        ...requested,
+        after,
+        data,
+        unapplied,
+        ...(jobs.length > 0 && { origin: { ...requested.origin, jobs } })
+      },
+      waitsFor: awaited.map(({ job, name }) => ({ job, name })),
       warnings: unfinished
         .filter(({ job }) => !inputJobs.includes(job))
         .flatMap((view) => staleResultWarning(view, requested))
@@ -119,6 +138,19 @@ export class EarlierJobs {
       )
     }
     return { ...submission, data }
+  }
+
+  /** The whole result of each member, on this disk. @throws NodeError, DataError */
+  async outputsOf(job: JobId): Promise<UnpackedOutput[]> {
+    await this.#resultOf(job, false)
+    const { view, record } = await this.#options.find(job)
+    const outputs = record?.unpacked ?? []
+    const lacking = outputs.find(({ folder, reason }) => reason !== '' || !existsSync(folder))
+    if (lacking === undefined) return outputs
+    throw new DataError(
+      DataErrorCode.missing,
+      `the result of ${view.name} is not whole (${lacking.reason || `${lacking.folder} is gone`}): run \`swarm job wait ${job}\`, and submit this job again`
+    )
   }
 
   /** @throws NodeError earlierFailed */

@@ -423,7 +423,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     command,
     archive,
     data: data.map(asDataset),
-    waitMs,
+    waitMs: dryRun === true ? 0 : waitMs,
     ...(submission.inPlace === true && { inPlace: true }),
     ...(wantsOneDirectory(submission) && { oneDirectory: true }),
     ...(isTrialOrReplica(submission) && { waitsWhileBusy: true }),

@@ -1,4 +1,5 @@
 /** Hands a submission to the state machine, either immediately or after the jobs that it waits for. */
+import { join } from 'node:path'
 import type { Command } from '../../../../protocol/inputs.ts'
 import type { AwaitedJob, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
@@ -15,6 +16,7 @@ import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '.
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
 import { settingToKeep, withTypedRule } from '../../people/audience-rules.ts'
+import { withEarlierFiles } from './continuation.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
 import type { EarlierJobs } from './earlier-jobs.ts'
 import { earlierSubmission } from './job-inputs.ts'
@@ -29,6 +31,10 @@ export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'secre
   /** Gives the state machine the data that it needs to rank this job's bids. */
   beforeOffer: (spec: JobSpec) => Promise<void>
 }
+
+/** No dataset has this name. */
+const EARLIER_FILES_DIR = '.earlier'
+const MAX_NAMED_PATHS = 8
 
 type NewJob = ReturnType<typeof newJob>
 
@@ -71,7 +77,9 @@ export class Submitter {
     }
     if (isWaiting) void this.#offerAfter(id, waitsFor)
     else interpreter.emit({ event: 'span', step: 'offer', job, attempt: 1, startMono, ms: clock.monoMs() - startMono })
-    const { trace: _, spec: __, ...submitted } = packed
+    const { trace: _, spec: __, ...stored } = packed
+    const continues = submission.unapplied?.jobs.map((each) => each.job) ?? []
+    const submitted = { ...stored, ...(continues.length > 0 && { continues }) }
     if (warnings.length === 0) return submitted
     const uploadWarnings = [...(packed.archive.uploadWarnings ?? []), ...warnings]
     return { ...submitted, archive: { ...packed.archive, uploadWarnings } }
@@ -183,7 +191,7 @@ export class Submitter {
    */
   async #offerAfter(id: NewJob, waitsFor: readonly AwaitedJob[]): Promise<void> {
     const { node, earlier } = this.#options
-    const { files, stopping, events } = this.#parts
+    const { files, convertedSets, pinnedSets, stopping, events } = this.#parts
     const { job } = id
     const stopWaiting = new AbortController()
     const signal = AbortSignal.any([stopWaiting.signal, stopping.signal])
@@ -192,10 +200,19 @@ export class Submitter {
     try {
       try {
         await Promise.all(waitsFor.map(async (other) => await earlier.untilSucceeded(other.job, signal)))
-        const { spec, archive } = await this.#pack(await readDeferred(files.deferredDir(job)), id, signal)
+        const { submission, paths } = await withEarlierFiles(await readDeferred(files.deferredDir(job)), {
+          scratch: join(convertedSets.dirOf(job), EARLIER_FILES_DIR),
+          pinnedSets,
+          outputsOf: async (other) => await earlier.outputsOf(other)
+        })
+        const { spec, archive } = await this.#pack(submission, id, signal)
+        const notes = {
+          ...(archive.leftOut.length > 0 && { leftOut: archive.leftOut }),
+          ...(paths.length > 0 && { inherited: { count: paths.length, paths: paths.slice(0, MAX_NAMED_PATHS) } })
+        }
         await Promise.all([
           this.#command({ type: 'offerDeferred', job, spec }),
-          archive.leftOut.length > 0 && this.#updateRecord(job, { leftOut: archive.leftOut })
+          Object.keys(notes).length > 0 && this.#updateRecord(job, notes)
         ])
       } catch (error) {
         if (!signal.aborted) await this.#refuse(job, error as Error & { code?: string })
@@ -224,9 +241,10 @@ export class Submitter {
    * here.
    */
   async #releaseIfEnded(job: JobId): Promise<void> {
-    const { interpreter, files, blobs, datasetCopies } = this.#parts
+    const { interpreter, files, blobs, convertedSets, datasetCopies } = this.#parts
     if (interpreter.state.requester.jobs[job]?.endedAt === undefined) return
     await files.forgetEnv(job)
+    await convertedSets.remove(job)
     await datasetCopies.remove(job)
     await blobs.disown(archiveOwner(job))
   }

@@ -1,18 +1,26 @@
 /** Maps the names in a member's result to the paths at which the local run would have written them. */
 import type { Stats } from 'node:fs'
 import { join } from 'node:path'
-import { NOTES } from '../../files/transfer/result-notes.ts'
-import { namesIn, statOf } from '../../files/tree/disk.ts'
-import type { JobRecord } from './record.ts'
+import { NOTES } from './result-notes.ts'
+import { namesIn, statOf } from '../tree/disk.ts'
 
 /** The packer puts this before a name of the program's that Swarm uses itself. */
 const PROGRAM_PREFIX = 'program-'
 
+/** Where a job was submitted from. */
+export interface LocalPlaces {
+  project: string
+  workingDir: string
+  home: string
+  tmp: string
+  isInPlace: boolean
+}
+
 /** The local path of each name at the top of a result. Swarm's notes have none. */
 export type Places = ReadonlyMap<string, string>
 
-export function placesOf(folder: string, record: JobRecord): Places {
-  const { project, workingDir, home, tmp, isInPlace } = record
+export function placesOf(folder: string, local: LocalPlaces): Places {
+  const { project, workingDir, home, tmp, isInPlace } = local
   const areas = {
     ray_results: join(home, 'ray_results'),
     ...(workingDir !== project && { repository: project }),
@@ -41,7 +49,7 @@ function numberedName(area: string, places: Places, workingDir: string): string 
 }
 
 /** The local path of any name in a result, also of one that the result lacks, such as the target of a link. */
-export function localPathOf(name: string, places: Places, { workingDir }: JobRecord): string {
+export function localPathOf(name: string, places: Places, { workingDir }: LocalPlaces): string {
   // A backup has the files of `$TMPDIR` where they were.
   const [top = '', ...rest] = name.replace(/^swarm-tmp\/\.tmp(?=\/|$)/, 'swarm-tmp').split('/')
   return join(places.get(top) ?? join(workingDir, top), ...rest)
@@ -58,14 +66,14 @@ export interface Entry {
 }
 
 /** The files, links and directories of a member's result. */
-export function* entriesOf(folder: string, record: JobRecord): Generator<Entry> {
-  const places = placesOf(folder, record)
+export function* entriesOf(folder: string, local: LocalPlaces): Generator<Entry> {
+  const places = placesOf(folder, local)
   const names = [...places.keys()]
   for (const name of names) {
     const from = join(folder, name)
     const info = statOf(from)
     const children = info?.isDirectory() === true ? namesIn(from) : []
     for (const child of children) names.push(`${name}/${child}`)
-    yield { name, path: localPathOf(name, places, record), from, info, hasEntries: children.length > 0 }
+    yield { name, path: localPathOf(name, places, local), from, info, hasEntries: children.length > 0 }
   }
 }
