@@ -74,7 +74,7 @@ export async function findAppend(
   if (present.info.nlink > 1) return undefined
   if (isExecutable(returned.info.mode) !== isExecutable(present.info.mode)) return undefined
   if (!(await present.has(0, returned, start))) return undefined
-  if (sent.version?.endsWith(await returned.digestOf(start)) === false) return undefined
+  if (sent.isInherited !== true && sent.version?.endsWith(await returned.digestOf(start)) === false) return undefined
   const append = { range, digest: await returned.digestOf(range), arrivedBytes: 0 }
   if (applied === undefined) return append
   if (applied.appended === undefined) return undefined

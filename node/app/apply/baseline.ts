@@ -7,9 +7,10 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import type { Included } from '../../files/archive/include/included.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
-import { stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
+import { parentsOf, stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { type JobRecord, recentJobs, recordsFolder, removeExpired } from './record.ts'
+import { readLedger, writersOf } from './ledger.ts'
+import { type JobRecord, recentJobs, recordsFolder, removeExpired, rootOf } from './record.ts'
 
 /** A submission must not wait for checkpoints to be read. */
 const MAX_READ_BYTES = 16 << 20
@@ -20,6 +21,8 @@ export interface Sent {
   version?: string | undefined
   /** Release 0.9.0 recorded none. */
   mode?: number
+  /** Set if the job got an earlier job's version, of which the size is known only if the job has appended to it. */
+  isInherited?: true
 }
 
 /** By absolute path. */
@@ -58,10 +61,39 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
       if (info.isDirectory() || stampOf(statOf(path)) === stamp) baseline.set(path, { stamp, version, mode })
     }
   }
-  const folder = baselinesFolder(dataDir)
-  await makeFolder(folder, 0o700)
-  await replaceFile(join(folder, job), JSON.stringify([...baseline]), { isDurable: false })
-  removeExpired(folder, job)
+  await saveBaseline(dataDir, job, baseline)
+  removeExpired(baselinesFolder(dataDir), job)
+}
+
+async function saveBaseline(dataDir: string, job: string, baseline: Baseline): Promise<void> {
+  await makeFolder(baselinesFolder(dataDir), 0o700)
+  await replaceFile(join(baselinesFolder(dataDir), job), JSON.stringify([...baseline]), { isDurable: false })
+}
+
+/**
+ * Adds what the job got from the jobs that it continues. Call it once their results are applied.
+ * @param sentBytes by path, the size of each file that the job has only appended to
+ */
+export async function addInherited(
+  dataDir: string,
+  record: JobRecord,
+  sentBytes: ReadonlyMap<string, number>
+): Promise<void> {
+  const { job, project, continues = [] } = record
+  const baseline = new Map(readBaseline(dataDir, job))
+  for (const [path, entry] of readLedger(dataDir, rootOf(record))) {
+    if (!isWithin(path, project) || !writersOf(entry).some((writer) => continues.includes(writer.job))) continue
+    if (entry.version === '') {
+      baseline.delete(path)
+      continue
+    }
+    const version = continues.includes(entry.job) ? entry.version : baseline.get(path)?.version
+    baseline.set(path, { stamp: `0 ${sentBytes.get(path) ?? 0} 0 0`, version, isInherited: true })
+    for (const parent of parentsOf(path))
+      if (parent !== project && isWithin(parent, project) && !baseline.has(parent))
+        baseline.set(parent, { stamp: '', version: 'folder' })
+  }
+  await saveBaseline(dataDir, job, baseline)
 }
 
 /** Empty if there is none, or if it is damaged. */

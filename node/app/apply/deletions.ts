@@ -17,21 +17,28 @@ export interface Removals {
   deleted: Set<string>
   /** The directories that the job has moved or removed, and then made anew. */
   remade: Set<string>
+  /** Deleted files that are here, but were not recorded, because they changed or the command was killed meanwhile. */
+  unrecorded: Set<string>
 }
 
 /** A job can delete only what it has got. */
 export async function readRemovals(
   folders: readonly string[],
-  { workingDir }: JobRecord,
+  { workingDir, project, submittedAt }: JobRecord,
   baseline: Baseline
 ): Promise<Removals> {
-  const removals: Removals = { deleted: new Set(), remade: new Set() }
+  const removals: Removals = { deleted: new Set(), remade: new Set(), unrecorded: new Set() }
+  const mayBeSent = (path: string): boolean => {
+    const info = isWithin(path, project) && !isWithin(path, join(project, '.git')) ? statOf(path) : undefined
+    return info?.isDirectory() === false && !hasLinkAbove(path) && (baseline.size === 0 || info.ctimeMs > submittedAt)
+  }
   for (const folder of folders)
     for (const name of await readDeleted(folder)) {
       const path = resolve(workingDir, name)
       if (baseline.has(path)) removals.deleted.add(path)
       else if (basename(path) === REMADE_MARK && baseline.get(dirname(path))?.version === 'folder')
         removals.remade.add(dirname(path))
+      else if (mayBeSent(path)) removals.unrecorded.add(path)
     }
   return removals
 }

@@ -6,7 +6,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { stampOf, statOf } from '../../files/tree/disk.ts'
 import { type Approval, approvalsOf, type Decision, type Question } from './plan.ts'
-import { type JobRecord, openRecords, projectPath, recordsFolder, rootOf } from './record.ts'
+import { gpuAnswerFile, type JobRecord, openRecords, projectPath, recordsFolder, rootOf } from './record.ts'
 
 const WriterSchema = z.object({
   job: z.string(),
@@ -115,10 +115,16 @@ export async function addApprovals(
   await replaceFile(projectPath(dataDir, 'approvals', rootOf(record)), JSON.stringify(merged))
 }
 
-/** Returns how many projects had some. @param roots undefined for all projects */
+/** Also forgets the answers about GPUs. Returns how many lists that were. @param roots undefined for all projects */
 export function forgetApprovals(dataDir: string, roots: readonly string[] | undefined): number {
-  const all = globSync('approvals-*', { cwd: recordsFolder(dataDir) }).map((name) => join(recordsFolder(dataDir), name))
-  const files = all.filter((file) => roots?.some((root) => file === projectPath(dataDir, 'approvals', root)) !== false)
+  const all = globSync('{approvals,gpu}-*', { cwd: recordsFolder(dataDir) }).map((name) =>
+    join(recordsFolder(dataDir), name)
+  )
+  const files = all.filter(
+    (file) =>
+      roots?.some((root) => [projectPath(dataDir, 'approvals', root), gpuAnswerFile(dataDir, root)].includes(file)) !==
+      false
+  )
   for (const file of files) rmSync(file, { force: true })
   return files.length
 }

@@ -35,7 +35,7 @@ export function originsOf(
     // Any two empty files are equal, and a file that is overwritten with a copy stays the same file.
     if (
       sent === undefined ||
-      (namesakes === undefined && sizeOf(sent) === 0) ||
+      (namesakes === undefined && (local.get(from)?.isEmpty ?? sizeOf(sent) === 0)) ||
       (local.has(path) && !deleted.has(from))
     )
       continue

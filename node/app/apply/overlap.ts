@@ -36,9 +36,13 @@ export class Overlaps {
     const { version = '', isChanged = false } = local.get(path) ?? {}
     // After an undo, the ledger still names the job that was undone.
     if (entry === undefined || !(entry.version === version || (entry.earlier === version && isChanged))) return []
-    const { job, submittedAt, settledAt = Infinity } = this.#record
+    const { job, submittedAt, settledAt = Infinity, continues = [] } = this.#record
     return writersOf(entry).filter(
-      (writer) => writer.job !== job && writer.appliedAt > submittedAt && this.#submissionOf(writer) <= settledAt
+      (writer) =>
+        writer.job !== job &&
+        !continues.includes(writer.job) &&
+        writer.appliedAt > submittedAt &&
+        this.#submissionOf(writer) <= settledAt
     )
   }
 

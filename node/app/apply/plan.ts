@@ -102,6 +102,8 @@ export interface Facts extends Surroundings {
   removed: ReadonlySet<string>
   /** The directories that the job has moved or removed, but that hold something here which it did not get. */
   occupied: ReadonlySet<string>
+  /** The files that the job has deleted, but of which nobody knows whether they are what it got. */
+  unrecorded: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
   pinned: ReadonlySet<string>
   /** The uploaded files with another uploaded name that has not returned. The job had two separate copies. */
@@ -365,7 +367,7 @@ function obstacleOf(file: Returned, facts: Facts): KeepReason | undefined {
   if (local.type === 'link' && type !== 'link') return 'through-link'
   const isOtherType = type === 'folder' || local.type === 'folder' || local.type === 'other'
   if (isOtherType && !isDeletion(file)) return 'other-type'
-  if (local.isEdited && !facts.appends.has(path)) return 'changed'
+  if ((local.isEdited && !facts.appends.has(path)) || facts.unrecorded.has(path)) return 'changed'
   if (facts.hardLinked.has(path) && !isDeletion(file)) return 'hard-link'
   return facts.pinned.has(path) ? 'pinned' : undefined
 }

@@ -44,6 +44,8 @@ const RecordSchema = z.object({
   /** Who could get the job, and so may get its files again. */
   audience: z.object({ host: z.string(), network: z.string(), names: z.array(z.string()) }).optional(),
   isInPlace: z.boolean(),
+  /** The jobs whose files it got from the node, because it waited for them. */
+  continues: z.array(JobId).optional(),
   /** Set until a result that is applied without `swarm job apply` has been applied, or left apart. */
   pending: z.object({ isYes: z.boolean(), isStrict: z.boolean() }).optional(),
   /** When the result was last applied, undone or left apart. */
@@ -63,6 +65,11 @@ export function recordsFolder(dataDir: string): string {
 /** A file or directory that belongs to one project. */
 export function projectPath(dataDir: string, kind: string, project: string): string {
   return join(recordsFolder(dataDir), `${kind}-${hash('sha256', project).slice(0, 32)}`)
+}
+
+/** Whether the project's jobs get a GPU if they install a CUDA build and name none. */
+export function gpuAnswerFile(dataDir: string, root: string): string {
+  return projectPath(dataDir, 'gpu', root)
 }
 
 export function rootOf({ root, project }: JobRecord): string {

@@ -34,7 +34,7 @@ import { readApprovals, readLedger, readWritten, type Written } from './ledger.t
 import { isCode } from './loading.ts'
 import { originsOf } from './moves.ts'
 import { Overlaps } from './overlap.ts'
-import { entriesOf, localPathOf, type Places, placesOf } from './places.ts'
+import { entriesOf, localPathOf, type Places, placesOf } from '../../files/transfer/result-places.ts'
 import { type Append, type Doubt, type Facts, foldersAbove, type Local, type Overlap, type Returned } from './plan.ts'
 import { fold, MARKERS } from './protection.ts'
 import { type JobRecord, recentJobs, rootOf, UNDO_MS } from './record.ts'
@@ -70,7 +70,8 @@ export async function survey(result: ResultToApply): Promise<Facts> {
   for (const folder of folders) for (const file of await returnedIn(folder, result)) found.push(file)
   const changes = [
     ...found.filter(({ hasEntries }) => !hasEntries),
-    ...deletionsOf(removals.deleted, record, baseline, ledger)
+    ...deletionsOf(removals.deleted, record, baseline, ledger),
+    ...Array.from(removals.unrecorded, (path) => deletionOf(path, 'file'))
   ]
   // A provider that could not pack its files returns none, which does not show that the job has deleted them.
   if (changes.length > 0 && journal.isSupersededBy(folders)) {
@@ -120,6 +121,7 @@ export async function survey(result: ResultToApply): Promise<Facts> {
     approvals: readApprovals(dataDir, record, result.providers),
     removed: new Set(result.isRequested ? [] : returned.flatMap((file) => (isRemoved(file) ? file.path : []))),
     occupied,
+    unrecorded: removals.unrecorded,
     pinned: new Set(existing.length === 0 ? [] : await result.findPinned(existing)),
     hardLinked: hardLinkedOf(existing, baseline)
   }
@@ -148,7 +150,13 @@ async function appendsOf(
     // The user has copied the job's version, or made it here too.
     if (here.version === file.version && !overlaps.has(path)) continue
     // Two jobs may write a large file anew, with the same beginning.
-    if (sent.version === undefined && here.isChanged && here.isReturned && written.get(path)?.isAppend !== true)
+    if (
+      sent.version === undefined &&
+      sent.isInherited !== true &&
+      here.isChanged &&
+      here.isReturned &&
+      written.get(path)?.isAppend !== true
+    )
       continue
     const change = journal.changeAt(path)
     const append = await findAppend(file, sent, change?.isUndone === false ? change : undefined).catch(() => undefined)
@@ -240,9 +248,9 @@ async function datedBeforeEdits(returned: Returned[], record: JobRecord, baselin
   const paths = new Set(returned.map(({ path }) => path))
   let editedAt = Infinity
   const pause = pacer()
-  for (const path of baseline.keys()) {
+  for (const [path, { isInherited }] of baseline) {
     await pause()
-    const info = paths.has(path) ? undefined : statOf(path)
+    const info = paths.has(path) || isInherited === true ? undefined : statOf(path)
     if (info?.isFile() === true && info.mtimeMs > submittedAt) editedAt = Math.min(editedAt, info.mtimeMs)
   }
   if (editedAt > newestAt) return returned
@@ -291,7 +299,7 @@ async function localEntries(
       mode: info.mode,
       isChanged,
       isEdited: isChanged && !isReturned,
-      wasSentWithContent: sent !== undefined && sizeOf(sent) > 0,
+      wasSentWithContent: sent !== undefined && (sizeOf(sent) > 0 || sent.isInherited === true),
       sentVersion: sent && (sent.version ?? ''),
       isTracked: isFile && isWithin(path, record.project) && (await tracked.has(relative(record.project, path))),
       isReturned,

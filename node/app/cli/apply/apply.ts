@@ -6,6 +6,7 @@ import { realPathOf } from '../../../files/data/disk-files.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { type Answer, applyResult, isComplete, isMissed, isStaging, remainingOfRivals } from '../../apply/apply.ts'
+import { addInherited } from '../../apply/baseline.ts'
 import { hasSwitchedBranch } from '../../apply/branch.ts'
 import { noteUnresumable } from '../../apply/incomplete.ts'
 import { statOf } from '../../../files/tree/disk.ts'
@@ -17,7 +18,14 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { hasLostProvider, isWholeAfterCrash, isWholeBackup, type LocalResult, localResult } from './result.ts'
+import {
+  hasLostProvider,
+  isWholeAfterCrash,
+  isWholeBackup,
+  type LocalResult,
+  localResult,
+  sentSizes
+} from './result.ts'
 import {
   printApart,
   printChanges,
@@ -71,7 +79,16 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
       `${record.job} was submitted from ${record.workingDir}, which is no longer a directory`,
       `move the project back, or copy the files from ${record.output}`
     )
+  const earlier = record.continues?.map((job) => readRecord(request.dataDir, job)).find((each) => each?.pending)
+  if (earlier !== undefined && !isDryRun)
+    throw new CliError(
+      ExitCode.badResult,
+      'ERR_APPLY_EARLIER',
+      `${record.job} started from the files of ${earlier.job}, which are not in the project yet`,
+      `first run: ${applyCommand(earlier)}`
+    )
   const { result, ...found } = await localResult(client, record, view)
+  if (record.continues !== undefined) await addInherited(request.dataDir, record, sentSizes(result, record))
   const isWhole = !found.doubts.includes('incomplete') || isWholeAfterCrash(result, view)
   if (!request.isRequested && (await staysApart(request, found))) {
     await settle(request, false)
@@ -130,7 +147,8 @@ async function decisionsOf(
   const findPinned = async (paths: string[]): Promise<string[]> => {
     // The node of a host has its own copy of each file.
     const { pinned = [] } = record.host === '' ? await responseJson(client.data.pinned.$get()) : {}
-    const sets = await Promise.all(pinned.map(async (set) => ({ ...set, root: await realPathOf(set.path) })))
+    const binding = pinned.filter(({ yieldsTo }) => !yieldsTo.includes(record.job))
+    const sets = await Promise.all(binding.map(async (set) => ({ ...set, root: await realPathOf(set.path) })))
     return paths.filter((path) =>
       sets.some(({ root, except }) => isWithin(path, root) && !except.some((name) => isWithin(path, join(root, name))))
     )

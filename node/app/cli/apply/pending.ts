@@ -30,7 +30,7 @@ const MAX_NAMED_FILES = 5
 
 type Context = Pick<ApplyRequest, 'client' | 'dataDir' | 'env' | 'output' | 'terminal' | 'left'>
 
-type NewWork = Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 'strict'>>
+type NewWork = Invocation<Pick<RunFlags, 'workingDir' | 'detach' | 'dryRun' | 'strict' | 'after'>>
 
 export type ApplyReport = Applied | { complete: false; error: ErrorReport }
 
@@ -57,6 +57,31 @@ function reportPartial({ output, terminal = output }: Context, record: JobRecord
 }
 
 async function applyPending(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
+  const earlier = await applyContinued(context, record)
+  const applied = await applyOwn(context, record, view)
+  return earlier.every((report) => report?.complete !== false) || applied === undefined
+    ? applied
+    : { ...applied, complete: false }
+}
+
+/** Applies the results that a job has started from. */
+async function applyContinued(
+  context: Context,
+  { continues = [] }: JobRecord
+): Promise<Array<ApplyReport | undefined>> {
+  const { client, dataDir, output, terminal = output } = context
+  const reports: Array<ApplyReport | undefined> = []
+  for (const job of continues) {
+    const record = readRecord(dataDir, job)
+    const view = record?.pending && (await viewOf(client, job))
+    if (record === undefined || view?.phase !== 'ended') continue
+    if (hasRun(view)) terminal.err.line(`${labelOf(record)} has ended, and its result comes first`)
+    reports.push(await applyOwn(context, record, view))
+  }
+  return reports
+}
+
+async function applyOwn(context: Context, record: JobRecord, view: JobView): Promise<ApplyReport | undefined> {
   if (!hasRun(view)) {
     await markSettled(context.dataDir, record)
     return undefined
@@ -79,8 +104,8 @@ async function applyPending(context: Context, record: JobRecord, view: JobView):
 }
 
 /**
- * Applies the project's finished jobs, so that new work starts from their files. A detached submission, such as one of
- * a sweep, only names them.
+ * Applies the project's finished jobs, so that new work starts from their files. While other jobs of the project run, a
+ * detached submission only names them: the runs of a sweep must not resume from each other.
  * @param terminal where questions go if `--quiet` suppresses the invocation's output
  * @throws UsageError if the new work would lack files of such a job
  */
@@ -117,14 +142,19 @@ async function applyEnded(
   terminal: Output
 ): Promise<void> {
   const { flags, env, output } = invocation
-  if (flags.detach === true || flags.dryRun === true) return await nameFinished(invocation, node, pending, terminal)
+  const mayName = flags.detach === true || flags.dryRun === true
+  // A script may submit many jobs, so the node is asked only once a result is here.
+  if (mayName && pending.every((record) => record.host === '' && !hasResultHere(record))) return
   await using cleanup = new AsyncDisposableStack()
-  const ended = await endedJobs(
-    pending,
-    async (host) => await clientFor(host, invocation, node, cleanup),
-    node,
-    terminal
-  )
+  const connect = async (host: string): Promise<ApiClient> => await clientFor(host, invocation, node, cleanup)
+  const { ended, isAnyRunning } = await endedJobs(pending, connect, { node, terminal, stopsEarly: mayName })
+  const isAwaited = ({ record: { job, name } }: Ended): boolean =>
+    [flags.after].flat().some((word) => word === job || (word && word === name))
+  if (flags.dryRun === true || (mayName && isAnyRunning))
+    return nameEnded(
+      ended.filter((job) => !isAwaited(job)),
+      terminal
+    )
   using interrupt = listenForInterrupt()
   for (const { client, record, view } of ended) {
     const isPending = (): boolean => readRecord(node.dataDir, record.job)?.pending !== undefined
@@ -139,23 +169,11 @@ async function applyEnded(
   }
 }
 
-/** Asks no deputy, and this machine's node only about results that are here, since a script may submit many jobs. */
-async function nameFinished(
-  invocation: Invocation<object>,
-  node: NodeLocation,
-  pending: readonly JobRecord[],
-  terminal: Output
-): Promise<void> {
-  const own = pending
-    .filter(
-      (record) => record.host === (invocation.env['SWARM_ON'] ?? '') && (record.host !== '' || hasResultHere(record))
-    )
-    .slice(0, MAX_NAMED_JOBS)
-  const ended = await endedJobs(own, async () => await ensureNode(node, invocation), node, terminal)
+function nameEnded(ended: readonly Ended[], { err }: Output): void {
   const records = ended.flatMap(({ record, view }) => (hasRun(view) ? record : []))
   if (records[0] === undefined) return
   const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
-  terminal.err.line(`this starts without the files of ${names}; to apply a result: ${applyCommand(records[0])}`)
+  err.line(`this starts without the files of ${names}; to apply a result: ${applyCommand(records[0])}`)
 }
 
 function hasResultHere({ output }: JobRecord): boolean {
@@ -169,26 +187,32 @@ interface Ended {
   view: JobView
 }
 
+/** @param stopsEarly whether a few ended jobs are enough if another one still runs */
 async function endedJobs(
   pending: readonly JobRecord[],
   connect: (host: string) => Promise<ApiClient>,
-  { dataDir }: NodeLocation,
-  { err }: Output
-): Promise<Ended[]> {
+  { node, terminal, stopsEarly }: { node: NodeLocation; terminal: Output; stopsEarly: boolean }
+): Promise<{ ended: Ended[]; isAnyRunning: boolean }> {
   const ended: Ended[] = []
+  let isAnyRunning = false
   for (const [host, records] of Map.groupBy(pending, (record) => record.host))
     try {
       const client = await connect(host)
-      for (const record of records) {
+      // The newest job is the one that most likely still runs.
+      const asked = stopsEarly ? [...records.slice(-1), ...records.slice(0, -1)] : records
+      for (const [at, record] of asked.entries()) {
+        if (stopsEarly && isAnyRunning && at > MAX_NAMED_JOBS) break
         const view = await viewOf(client, record.job)
-        if (view === undefined) await markSettled(dataDir, record)
+        if (view === undefined) await markSettled(node.dataDir, record)
         else if (view.phase === 'ended') ended.push({ client, record, view })
+        else isAnyRunning = true
       }
     } catch (error) {
+      isAnyRunning = true
       const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
-      warn(err, `this starts without the files of ${names}: ${plain((error as Error).message)}`)
+      warn(terminal.err, `this starts without the files of ${names}: ${plain((error as Error).message)}`)
     }
-  return ended
+  return { ended: ended.toSorted((a, b) => a.record.submittedAt - b.record.submittedAt), isAnyRunning }
 }
 
 /** Undefined if the node has forgotten the job. */

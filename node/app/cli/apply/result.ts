@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { wasInterrupted } from '../../../../protocol/requester/outcome.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
+import { localPathOf, placesOf } from '../../../files/transfer/result-places.ts'
 import type { JobResult, JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { statOf } from '../../../files/tree/disk.ts'
@@ -49,6 +50,16 @@ export async function localResult(client: ApiClient, record: JobRecord, view: Jo
   if (failingHazards(result).some(({ kind }) => kind !== 'wrong')) doubts.push('incomplete')
   const providers = new Set([...members, ...result.providers, ...(result.dropped ?? [])].map(({ peer }) => peer))
   return { result, folders, doubts, providers: [...providers] }
+}
+
+/** By local path, the size that each file had before the job appended to it. */
+export function sentSizes({ providers }: JobResult, record: JobRecord): Map<string, number> {
+  const sizes = new Map<string, number>()
+  for (const { folder, downloadedTo = '', appends = [] } of providers.filter((each) => each.appends)) {
+    const places = placesOf(folder || downloadedTo, record)
+    for (const { name, sentBytes } of appends) sizes.set(localPathOf(name, places, record), sentBytes)
+  }
+  return sizes
 }
 
 /** Whether the result is a backup of one moment, which equals what `kill -9` would have left of a local run. */

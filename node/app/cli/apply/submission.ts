@@ -24,7 +24,7 @@ export interface Submitted extends Pick<Invocation<RunFlags>, 'flags' | 'env'> {
   host: string
   submission: Submission
   /** The node's answer. */
-  submitted: { job: string; output: string }
+  submitted: { job: string; output: string; continues?: string[] | undefined }
   /** A time before the files were packed. */
   sinceAt: number
   /** Whether the command leaves the result apart unless `--in-place` is given. */
@@ -32,8 +32,14 @@ export interface Submitted extends Pick<Invocation<RunFlags>, 'flags' | 'env'> {
   err: Sink
 }
 
+export interface Recorded {
+  record: JobRecord
+  /** Resolves when the files that the job got are recorded too, which happens while it starts. */
+  baseline: Promise<void>
+}
+
 /** Never rejects, since the job is already running. Undefined if the job has no project, or on a failure. */
-export async function recordSubmission(options: Submitted): Promise<JobRecord | undefined> {
+export async function recordSubmission(options: Submitted): Promise<Recorded | undefined> {
   const { node, submission, err } = options
   if (workingDirOf(submission) === '' || submission.dryRun) return undefined
   try {
@@ -44,8 +50,7 @@ export async function recordSubmission(options: Submitted): Promise<JobRecord | 
     const without = [...('dir' in source ? (source.without ?? []) : []), ...datasets, output]
     const upload = { included: includedOf(record.workingDir, submission), without, repository }
     // Without a baseline, the times of the files decide what has changed.
-    await writeBaseline(node.dataDir, record, upload).catch(() => {})
-    return record
+    return { record, baseline: writeBaseline(node.dataDir, record, upload).catch(() => {}) }
   } catch (error) {
     warn(err, `the result of this job cannot be applied: ${plain((error as Error).message)}`)
     return undefined
@@ -78,6 +83,7 @@ async function recordOf(options: Submitted): Promise<JobRecord> {
     output: await outputOf(submission.output, submitted.output),
     searchPath: env['PATH'] ?? '',
     isInPlace: submission.inPlace === true,
+    continues: submitted.continues,
     ...(isApplied(options, node.config) && { pending }),
     host
   }

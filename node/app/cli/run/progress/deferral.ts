@@ -1,6 +1,7 @@
 /** Reports on a job that is waiting for other jobs to finish, and lets the user cancel it. */
 import { SwarmError } from '../../../../../protocol/errors.ts'
 import { waitsForText } from '../../../../core/text/waits-for.ts'
+import { shownName } from '../../../../files/archive/byte-names.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import type { Steps } from '../../../format/steps.ts'
 import { plain } from '../../../format/text.ts'
@@ -20,20 +21,28 @@ export class Deferral {
   readonly #options: DeferralOptions
   #isWaitShown = false
   #areMissingFilesShown = false
+  #areInheritedShown = false
 
   constructor(options: DeferralOptions) {
     this.#options = options
   }
 
   /**
-   * Prints, once each, the jobs that this one waits for (`waitsFor`) and the files missing from their results
-   * (`leftOut`).
+   * Prints, once each, the jobs that this one waits for (`waitsFor`), the files that it gets from them
+   * (`inherited`), and those missing from their results (`leftOut`).
    */
-  show({ waitsFor, leftOut }: JobView): void {
+  show({ waitsFor, leftOut, inherited }: JobView): void {
     const { steps, output, terminal = output } = this.#options
     if (waitsFor !== undefined && !this.#isWaitShown) {
       this.#isWaitShown = true
       steps.note(plain(waitsForText(waitsFor)))
+    }
+    if (inherited !== undefined && !this.#areInheritedShown) {
+      this.#areInheritedShown = true
+      const { paths, count: total } = inherited
+      const more = total > paths.length ? ` and ${total - paths.length} more` : ''
+      steps.clear()
+      output.err.line(`starting from the files of the earlier jobs: ${plain(paths.map(shownName).join(', '))}${more}`)
     }
     if (leftOut !== undefined && !this.#areMissingFilesShown) {
       this.#areMissingFilesShown = true
