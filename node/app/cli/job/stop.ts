@@ -7,13 +7,16 @@ import type { JobView } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { printFailure, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
-import { connect, nodeSelectionFlags } from '../../connection/connect.ts'
+import { readRecord } from '../../apply/record.ts'
+import { connect, findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { resolveJob } from '../../connection/resolve-job.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { hasRun } from '../../job-text/outcome.ts'
 import { printFindings } from '../../job-text/summary.ts'
+import { listenForInterrupt } from '../../terminal/interrupt.ts'
+import { pendingResult } from '../apply/pending.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workloadCommand } from './workloads.ts'
@@ -34,6 +37,8 @@ interface StopContext extends Invocation<StopFlags> {
   client: ApiClient
   /** Reported at the end, so that one failure does not leave the other jobs running. */
   failures: unknown[]
+  /** The jobs that have run, and that this command has ended. */
+  stopped: JobView[]
 }
 
 /**
@@ -45,11 +50,22 @@ export async function stopJobs(invocation: Invocation<StopFlags>): Promise<numbe
   const args = invocation.args.map((word) => word.normalize())
   if (args.length === 0 && flags.all !== true)
     throw new UsageError("missing required argument 'job'", 'give an ID or a name from `swarm ps`, or use --all')
-  const context: StopContext = { ...invocation, args, client: await connect(invocation), failures: [] }
+  const context: StopContext = { ...invocation, args, client: await connect(invocation), failures: [], stopped: [] }
   const report = flags.all === true ? await stopAll(context) : await stopNamedJobs(context)
+  await applyStopped(context)
   if (output.json) printJson(output, report)
   const exitCodes = context.failures.map((error) => printFailure(error, { ...output, json: false }, false))
   return exitCodes.at(-1) ?? ExitCode.ok
+}
+
+/** A stopped local run leaves its files too. */
+async function applyStopped({ client, flags, env, output, stopped }: StopContext): Promise<void> {
+  if (stopped.length === 0) return
+  const { dataDir } = await findNode(flags, env)
+  using interrupt = listenForInterrupt()
+  const context = { client, dataDir, env, output, left: interrupt.signal }
+  for (const view of stopped.toSorted((a, b) => a.submittedAt - b.submittedAt))
+    if (!interrupt.signal.aborted) await pendingResult(context, readRecord(dataDir, view.job))?.apply(view)
 }
 
 /** With `--json`, one job is an object and several are `{"jobs": […]}`. */
@@ -159,7 +175,10 @@ async function stopQueued(client: ApiClient, jobs: readonly JobView[]): Promise<
   await Promise.allSettled(queued.map(({ job }) => requestStop(client, job)))
 }
 
-async function stopJob({ client, flags, output: { err } }: StopContext, initialView: JobView): Promise<JobView> {
+async function stopJob(
+  { client, flags, output: { err }, stopped }: StopContext,
+  initialView: JobView
+): Promise<JobView> {
   const { job } = initialView
   const param = { job }
   if (initialView.phase === 'ended') {
@@ -195,6 +214,7 @@ async function stopJob({ client, flags, output: { err } }: StopContext, initialV
     : `no files were downloaded, see \`swarm job result ${job}\``
   err.line(`${job} is stopped; ${filesText}`)
   printFindings(err, result)
+  stopped.push(view)
   return view
 }
 
