@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { JOB } from '../http/_samples.ts'
 import { makePlace, serveDouble, start } from '../cli/_harness.ts'
+import { inTerminal } from './_terminal.ts'
 
 test('after Ctrl+C the job continues, and the command says how to return to it and ends with 130', async (t) => {
   const place = makePlace(t)
@@ -67,3 +68,21 @@ test('after Ctrl+C right behind the submission, the command says how to return t
   t.is(code, 130, stderr)
   t.regex(stderr, new RegExp(`swarm job wait ${JOB}`))
 })
+
+const QUESTION = 'Ctrl+C again stops the job'
+
+for (const [keys, answer] of Object.entries({ d: 'd', 'a Ctrl+C at once, and then d': '\x03d', silence: '' }))
+  test(`in a terminal, Ctrl+C asks, and ${keys} leaves the job running`, async (t) => {
+    const place = makePlace(t)
+    const node = await serveDouble(t, place.dataDir)
+    node.onSubmit = () => node.push({ event: 'job:offered' })
+    const within = inTerminal([
+      ['[2/9]', '\x03'],
+      [QUESTION, answer]
+    ])
+    const args = ['run', '--yes', '--verbose', '--', 'python', 'train.py']
+    const { code, stdout } = await start(args, { cwd: place.workDir, env: place.env, within }).ended
+    t.is(code, 130, stdout)
+    t.true(stdout.includes(QUESTION))
+    t.false(node.calls.some(([name]) => name === 'stop'))
+  })

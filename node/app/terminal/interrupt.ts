@@ -5,17 +5,33 @@ export const INTERRUPT_EXIT_CODE = 130
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
+export interface Interrupt extends Disposable {
+  signal: AbortSignal
+  /** Gets each Ctrl+C first, and returns whether it has dealt with it. */
+  intercept?: (() => boolean) | undefined
+  /** Does what a Ctrl+C does that nothing intercepts. */
+  raise: () => void
+}
+
 /** The first Ctrl+C aborts `signal`, a second one ends the process. Disposing of the result stops listening. */
-export function listenForInterrupt(): Disposable & { signal: AbortSignal } {
+export function listenForInterrupt(): Interrupt {
   const interrupted = new AbortController()
-  const onSignal = (name: string): void => interrupted.abort(new DOMException(name, 'AbortError'))
-  for (const name of SIGNALS) process.once(name, onSignal)
-  return {
+  const abort = (name: string): void => {
+    process.off(name, onSignal)
+    interrupted.abort(new DOMException(name, 'AbortError'))
+  }
+  const onSignal = (name: string): void => {
+    if (name !== 'SIGINT' || interrupt.intercept?.() !== true) abort(name)
+  }
+  for (const name of SIGNALS) process.on(name, onSignal)
+  const interrupt: Interrupt = {
     signal: interrupted.signal,
+    raise: () => abort('SIGINT'),
     [Symbol.dispose]() {
       for (const name of SIGNALS) process.off(name, onSignal)
     }
   }
+  return interrupt
 }
 
 /** Whether this signal was aborted by Ctrl+C, rather than by a closed terminal or a shutdown. */

@@ -83,6 +83,19 @@ export async function askWord<T>(
   }
 }
 
+/** Reads single keys, without Enter. Meanwhile Ctrl+C is a key too, and no signal. */
+export function listenForKeys(onKey: (key: string) => void): Disposable {
+  const onData = (bytes: Buffer | string): void => String(bytes).split('').forEach(onKey)
+  openQuestions++
+  process.stdin.setRawMode(true).on('data', onData).resume()
+  return {
+    [Symbol.dispose]() {
+      openQuestions--
+      process.stdin.off('data', onData).setRawMode(false).pause()
+    }
+  }
+}
+
 /**
  * Asks for consent. If whole lines are already buffered, such as pasted commands, leaves them for the shell and returns
  * undefined.

@@ -60,6 +60,11 @@ export class Breakpoints {
     }
   }
 
+  /** Whether a debugger has the terminal, or has just been left. */
+  get isInUse(): boolean {
+    return this.#isClosed || this.#session?.console.prompt.isOpen === true
+  }
+
   close(): void {
     this.#isClosed = true
     this.#session?.close()

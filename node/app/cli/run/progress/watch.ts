@@ -1,16 +1,16 @@
 /**
  * Displays a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C, a job that has been offered keeps
- * running.
+ * running, unless the user stops it.
  */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import type { PendingResult } from '../../apply/pending.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
-import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
+import { type Interrupt, INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { printJson, type Sink } from '../../../terminal/output.ts'
 import { AcceptedProviders } from './accepted-providers.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
-import { askYesNo, createConfirmer } from './confirm.ts'
+import { askYesNo, createConfirmer, leaveQueued } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
@@ -20,8 +20,9 @@ import { byStream, programOutput, repeatedOutput, StdoutGaps } from './program-o
 import { createProgress } from './progress.ts'
 import { printJobDetached } from '../../../job-text/summary.ts'
 import { Outage } from './outage.ts'
+import { StopQuestion } from './stop-question.ts'
 import { CostMeter } from './cost-meter.ts'
-import { canAsk } from '../../../terminal/question.ts'
+import { canAsk, isAsking } from '../../../terminal/question.ts'
 
 export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socket' | 'terminal'> {
   /** Events from this time on are shown; 0 for all. */
@@ -36,10 +37,12 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   isRawLog?: boolean
   /** Resolves with the result that is applied when the job has ended, if there is one. */
   pending?: Promise<PendingResult | undefined>
+  /** Set if Ctrl+C in a terminal offers to stop the job. `left` is its signal. */
+  interrupt?: Interrupt | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
-  /** Called when the job has ended, before any question about its result. */
-  onEnded?: () => void
+  /** Called before the terminal is needed for a question about the job's stop or its result. */
+  endInput?: () => void
   /** Called when the user detaches, and resolves with the exit code. The default prints how to reattach. */
   onLeft?: () => Promise<number>
 }
@@ -104,6 +107,11 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const deferral = new Deferral({ ...options, steps })
   using outage = new Outage({ ...options, steps })
   using giveUp = new GiveUpWatch({ ...options, steps })
+  const { interrupt, terminal = output } = options
+  const mayAsk = (): boolean =>
+    canAsk(terminal) && !isAsking() && !breakpoints.isInUse && latest?.waitsFor === undefined
+  const onAsk = (): void => options.endInput?.()
+  const question = interrupt && new StopQuestion({ interrupt, client, job, err: terminal.err, steps, mayAsk, onAsk })
   try {
     const view = await followJob({
       client,
@@ -126,8 +134,11 @@ export async function watchJob(options: WatchOptions): Promise<number> {
         giveUp.show(view)
         options.onEvent?.(event, view)
       }
-    }).finally(() => breakpoints.close())
-    options.onEnded?.()
+    }).finally(() => {
+      question?.[Symbol.dispose]()
+      breakpoints.close()
+    })
+    options.endInput?.()
     meter.show(view)
     throwIfRefused(view)
     const hasRepeated = piped !== undefined && view.logParts?.some((part) => part.offset > firstStdoutOffset) === true
@@ -144,6 +155,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     output.err.line()
     if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
+    if (options.asks) await leaveQueued(client, output.err, job)
     printJobDetached(output.err, job)
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
