@@ -28,12 +28,13 @@ for (const [subject, line] of [
     for (const { job } of place.node.jobs()) t.is((await place.node.wait(job)).startedAt, undefined)
   })
 
-test('a free job that had to wait starts, although nobody answers the question in advance', async (t) => {
+test('a free job that had to wait starts without a question', async (t) => {
   const place = await besideStranger(t)
   place.node.provider.pause()
   const running = start(`run --only mine ${PROGRAM}`.split(' '), { ...place, within: inTerminal([]) })
-  await running.printed('stdout', /without asking again/)
+  await running.printed('stdout', /queued/)
   place.node.provider.resume()
   const { code, stdout } = await running.ended
   t.is(code, 0, stdout)
+  t.notRegex(stdout, /\[Y\/n\]/)
 })

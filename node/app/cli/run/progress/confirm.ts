@@ -9,17 +9,12 @@ import { backgroundError } from '../../../command/errors.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
+import { detachedPrices } from '../../../job-text/price-notes.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 import type { AcceptedProviders } from './accepted-providers.ts'
 import { isFree, isHarmless } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
-
-/**
- * Asked before the wait, because a provider reserves its units for a queued requester for only 2 s, too short for a
- * prompt.
- */
-const START_WHEN_FREE_PROMPT = 'Start the job when providers are available, without asking again?'
 
 /** Asked in advance, because a pool has no bids to show until its providers are running. */
 const START_ON_POOL_PROMPT = 'Start the job when the pool is ready, without confirming its plan?'
@@ -96,8 +91,8 @@ export function createConfirmer(
       return
     }
     if (event.event === 'job:waiting') {
-      if (view.waiting === undefined || mayStart !== undefined || !mayAsk()) return
-      await askInAdvance(isPoolStarting(view.waiting) ? START_ON_POOL_PROMPT : START_WHEN_FREE_PROMPT, signal, false)
+      if (view.waiting === undefined || !isPoolStarting(view.waiting) || mayStart !== undefined || !mayAsk()) return
+      await askInAdvance(START_ON_POOL_PROMPT, signal, false)
       if (mayStart === false && !signal.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
@@ -131,6 +126,16 @@ export function createConfirmer(
       sink.line(BIDS_EXPIRED_TEXT)
     }
   }
+}
+
+/** A queued job that the user leaves starts as a detached one does, unless it may cost something. Never rejects. */
+export async function leaveQueued(client: ApiClient, sink: Sink, job: string): Promise<void> {
+  const param = { job }
+  const view = await responseJson(client.jobs[':job'].$get({ param })).catch(() => undefined)
+  if (view?.needsConfirmation !== true || view.waiting === undefined) return
+  const { lines } = await detachedPrices(client, job)
+  if (lines.length > 0) return sink.line(`the job starts only once its plan is confirmed: swarm job wait ${job}`)
+  await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL }).catch(() => {})
 }
 
 async function untilPlanned(client: ApiClient, job: string, signal: AbortSignal): Promise<void> {
