@@ -23,6 +23,8 @@ import {
 } from '../../terminal/output.ts'
 import { canAsk, isInteractive } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
+import { offerGpu } from './gpu-offer.ts'
+import { withUnapplied } from '../apply/unapplied.ts'
 import { printDryRun } from './dry-run.ts'
 import { findInput, sendFile, streamInput } from './input.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
@@ -58,6 +60,7 @@ import { maySpanNodes } from '../../../../protocol/fit/total.ts'
 
 /** After Ctrl+C during a submission, wait this long for the job's ID, since the node may already have accepted it. */
 const ID_TIMEOUT_MS = 500
+const DEFAULT_WAIT_MS = 24 * 3_600_000
 const NOT_QUEUED_NOTE = 'without --wait TIME, the job is not queued: it fails if all providers are busy'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -133,6 +136,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     const fields = options.completeFields?.(amended) ?? amended
     return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
   })
+  if (options.hasOwnProgram !== true && (await offerGpu(invocation, draft.body, options.terminal ?? output)))
+    return await submitAndFollow({ ...invocation, flags: { ...flags, gpus: '1' } }, options)
   const isPiped = options.follow === undefined && options.stderr === undefined && !output.json && isStdoutKept(options)
   const programErr = isPiped ? output.err : options.stderr
   const marks = programErr === undefined || flags.detach === true ? {} : { marksStderr: true }
@@ -163,10 +168,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     flags: { ...audience, ...describedJob.recipe?.flags },
     ...(hadInput && { hadInput })
   }
-  let submission: Submission = withInPlace(
-    { ...audience, ...describedJob, ...marks, ...(input && { stdin: input.kind }), recipe },
-    node.config.inPlace
-  )
+  const queue =
+    flags.wait === undefined && (await queuesByDefault(client, terminal ?? output)) ? { waitMs: DEFAULT_WAIT_MS } : {}
+  const complete = { ...audience, ...describedJob, ...marks, ...queue, ...(input && { stdin: input.kind }), recipe }
+  let submission = await withUnapplied(withInPlace(complete, node.config.inPlace), { client, node }, env)
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
@@ -200,21 +205,20 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     input && input.kind !== 'unread' && input.start === undefined
       ? streamInput(handover.socket, job, input.kind)
       : undefined
-  if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))
-    warn((terminal ?? output).err, `job ${job} has only a part of its standard input, and fails if it reads more`)
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
   const { err: visible } = terminal ?? output
   const keepsApart = options.keepsApart === true || options.follow !== undefined
   const host = handover.env['SWARM_ON'] ?? ''
   const facts = { client, node, host, flags, env, submission, submitted, sinceAt, keepsApart, err: visible }
-  // The job starts while its files are recorded.
-  const recorded = options.hasOwnProgram === true ? Promise.resolve(undefined) : recordSubmission(facts)
+  const recorded = options.hasOwnProgram === true ? undefined : await recordSubmission(facts)
   await using cleanup = new AsyncDisposableStack()
-  cleanup.defer(async () => void (await recorded))
+  cleanup.defer(async () => await recorded?.baseline)
+  if (input?.start !== undefined && !(await sendFile(handover.socket, job, input.start)))
+    warn((terminal ?? output).err, `job ${job} has only a part of its standard input, and fails if it reads more`)
   const context = { client, dataDir: node.dataDir, env, output, terminal, left: interrupt.signal }
-  const pending = recorded.then((record) => (flags.detach === true ? undefined : pendingResult(context, record)))
-  if (submission.after !== undefined && (await recorded)?.pending !== undefined)
-    warn(visible, `this job gets the project as it is now, without the files of ${plain(submission.after.join(', '))}`)
+  const pending =
+    flags.detach === true ? undefined : recorded?.baseline.then(() => pendingResult(context, recorded.record))
+  if (submitted.continues !== undefined) err.line(`this job starts from the files of ${submitted.continues.join(', ')}`)
   await options.onSubmitted?.(job, handover.client)
   const { needs } = submission
   warnOfAptModules(err, apt)
@@ -256,7 +260,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   if (flags.dryRun === true) {
     // A dry run needs no cleanup, so let Ctrl+C kill the process as usual.
     interrupt[Symbol.dispose]()
-    return await printDryRun({ client, output, steps, job, needs })
+    return await printDryRun({ client, output, steps, job, needs, waitMs: submission.waitMs })
   }
   const prompt = { socket: node.socket, dataDir: node.dataDir, terminal: options.terminal }
   const watchOptions = {
@@ -269,15 +273,21 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     sinceAt,
     asks: shouldConfirm,
     needs,
-    pending,
+    ...(pending && { pending }),
     ownsJob: true,
-    onEnded: () => feed?.[Symbol.dispose]()
+    interrupt: options.follow === undefined ? interrupt : undefined,
+    endInput: () => feed?.[Symbol.dispose]()
   }
   return await (options.follow ?? watchJob)({
     ...watchOptions,
     isRawLog: isPiped || options.isRawLog === true,
     stderr: programErr
   })
+}
+
+/** In a lab, a person expects a queue, as with Slurm. A script would rather fail than hang. */
+async function queuesByDefault(client: ApiClient, terminal: Output): Promise<boolean> {
+  return isInteractive(terminal) && (await responseJson(client.status.$get())).networkMark !== undefined
 }
 
 /**

@@ -2,6 +2,7 @@
  * Estimates the download size of a job's packages before a provider resolves them, and finds smaller CPU builds of
  * PyTorch.
  */
+import { hasCpuTorch } from '../cuda-builds.ts'
 import * as z from 'zod'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
@@ -49,7 +50,7 @@ export function lockedBytes(path: string, requirements: string): number | undefi
  * build, or match no known release.
  */
 export function cpuBuilds(requirements: string): string[] {
-  if (/^torch\s*==\S+\+cpu\b|^-.*\/whl\/cpu\b/m.test(requirements)) return []
+  if (hasCpuTorch(requirements)) return []
   const lines = [
     ...requirements.matchAll(/^(torch(?:vision|audio)?)(?![\w.-])(?:\s*==\s*(\d+(?:\.\d+)+)(?![\d.*]))?.*/gm)
   ]
