@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { readTree, type Tree, writeTree } from '../../node/app/apply/_machine.ts'
+import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { run } from '../rootless/command.ts'
 import { SANDBOXES } from './_columns.ts'
 import { Network, type Placement, providersOf } from './_network.ts'
@@ -52,7 +53,15 @@ function makeProject(name: string, row = FULL) {
   const submit = async (command: string, ...more: string[]) => await swarm('run', ...flags, ...more, '--', command)
   const inShell = async (line: string) =>
     await run(network.requester.command(['env', '-C', folder, 'sh', '-c', line, 'sh', ...flags]))
-  return { folder, git, swarm, submit, inShell, read: (file: string) => readFileSync(join(folder, file), 'utf8') }
+  return {
+    folder,
+    flags,
+    git,
+    swarm,
+    submit,
+    inShell,
+    read: (file: string) => readFileSync(join(folder, file), 'utf8')
+  }
 }
 
 function filesOf(folder: string): Tree {
@@ -100,7 +109,7 @@ test(`${NEEDS} a returned file travels again, even if its name looks like a secr
   t.like(await submit(`cat ${names}`), { code: 0, stdout: '1\n1\n1\n' })
 })
 
-test(`${NEEDS} a detached job is applied by waiting for it, or by the next attached submission`, async (t) => {
+test(`${NEEDS} a detached job is applied by waiting for it, or by the next submission`, async (t) => {
   t.timeout(TIMEOUT_MS)
   const { swarm, submit, read } = makeProject('detached')
   await submit('sh train.sh', '--detach', '--name=waited')
@@ -108,9 +117,114 @@ test(`${NEEDS} a detached job is applied by waiting for it, or by the next attac
   t.is(read('train.log'), 'step 1 \n')
   await submit('sh train.sh', '--detach', '--name=forgotten')
   await untilEnded('forgotten', 1)
+  await submit('sh train.sh', '--detach', '--name=last')
+  t.is(read('train.log'), 'step 1 \nstep 2 \n')
+  await untilEnded('last', 1)
   const { code, stderr } = await submit('sh evaluate.sh')
   t.is(code, 0, stderr)
-  t.is(read('score.txt'), 'scored 2\n')
+  t.is(read('score.txt'), 'scored 3\n')
+})
+
+/** Runs until the test lets it end, so that the jobs behind it have to wait. */
+const GATE = 'until [ -e /tmp/.swarm-go ]; do sleep 0.2; done'
+
+async function open(swarm: ReturnType<typeof makeProject>['swarm'], name: string): Promise<void> {
+  await network.until(
+    async () => (await swarm('job', 'exec', name, '--', 'touch', '/tmp/.swarm-go')).code === 0 || undefined
+  )
+}
+
+test(`${NEEDS} a chain of jobs with --after equals the local commands, with large files and deletions`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const large = (text: string, name: string) => `mkdir -p runs/large; yes ${text} | head -c 40M > runs/large/${name}`
+  const first = `sh train.sh; ${large('kept', 'kept')}; ${large('old', 'model')}; ${large('old', 'gone')}`
+  const chain = [
+    `sh train.sh; ${large('new', 'model')}; rm runs/large/gone`,
+    'sh train.sh; cksum runs/large/* >> train.log',
+    'sh evaluate.sh; ls runs >> train.log; rm -r runs/3'
+  ]
+  const local = makeProject('local-chain')
+  execFileSync('sh', ['-c', [first, ...chain].join('\n')], { cwd: local.folder })
+  const { folder, swarm, submit } = makeProject('chain')
+  await submit(first)
+  await submit(`${GATE}; ${chain[0]}`, '--detach', '--name=chain-0')
+  for (const at of [1, 2]) await submit(chain[at] ?? '', '--detach', `--name=chain-${at}`, `--after=chain-${at - 1}`)
+  await open(swarm, 'chain-0')
+  for (const name of ['chain-0', 'chain-2', 'chain-1']) {
+    const { code, stderr } = await swarm('job', 'wait', name)
+    t.is(code, 0, stderr)
+    if (name === 'chain-2') t.regex(stderr, /starting from the files of the earlier jobs: runs\/1/)
+  }
+  const digests = (dir: string) =>
+    execFileSync('sh', ['-c', 'find runs *.* -type f | sort | xargs cksum; ls runs'], { cwd: dir })
+  t.is(String(digests(folder)), String(digests(local.folder)))
+})
+
+test(`${NEEDS} a job after a sweep gets all rows, and nothing of a result that stays apart`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { swarm, submit, read } = makeProject('summary')
+  await submit('echo head > rows')
+  await submit(`${GATE}; echo ok >> rows`, '--detach', '--name=row-1')
+  await submit('echo ok >> rows', '--detach', '--name=row-2')
+  await submit('echo apart >> rows', '--detach', '--name=row-3', '--output=../apart')
+  await submit('wc -l < rows >> rows', '--detach', '--name=summary', ...[1, 2, 3].map((at) => `--after=row-${at}`))
+  const wider = await submit('true', '--after=row-1', '--only=anyone', '--yes')
+  t.regex(wider.stderr, /cannot get the files of .* providers that could not get that job/)
+  await open(swarm, 'row-1')
+  const { code, stderr } = await swarm('job', 'wait', 'summary')
+  t.is(code, 0, stderr)
+  t.is(read('rows'), 'head\nok\nok\n3\n')
+})
+
+test(`${NEEDS} a job that is stopped by Ctrl+C or canceled leaves its checkpoint in the project`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { folder, flags, swarm, submit, read } = makeProject('stopped')
+  const program = (text: string) => `trap 'echo ${text} > model; exit' TERM; while :; do echo step; sleep 1; done`
+  const keys = [
+    ['step\r', '\x03'],
+    ['again stops the job', ''],
+    ['step\r', ''],
+    ['step\r', ''],
+    ['step\r', '\x03']
+  ] as const
+  const command = [...inTerminal(keys), 'swarm', 'run', ...flags, '--yes', '--', program('first')]
+  const { stdout } = await run(network.requester.command(['env', '-C', folder, ...command]))
+  t.is(read('model'), 'first\n', stdout)
+  await submit(program('second'), '--detach', '--name=canceled')
+  await network.until(async () => (await swarm('logs', 'canceled')).stdout.includes('step') || undefined)
+  t.like(await swarm('cancel', 'canceled'), { code: 0 })
+  t.is(read('model'), 'second\n')
+})
+
+test(`${NEEDS} beside a busy provider, a dry run answers at once, and a job in a terminal queues`, async (t) => {
+  t.timeout(TIMEOUT_MS)
+  const { folder, swarm } = makeProject('busy')
+  const whole = ['run', `--only=${providersOf(FULL)[0]}`, '--yes']
+  await swarm(...whole, '--detach', '--wait=9m', '--name=holder', '--', GATE)
+  await network.until(async () => (await network.jobs('holder'))[0]?.phase === 'running' || undefined)
+  const { code, stdout } = await swarm(...whole, '--dry-run', '--wait=1h', '--', 'true')
+  t.is(code, 0)
+  t.regex(stdout, /would be queued for up to 1 ?h/)
+  const detach = inTerminal([
+    ['queued', '\x03'],
+    ['again stops the job', 'd']
+  ])
+  const left = await run(
+    network.requester.command([
+      'env',
+      '-C',
+      folder,
+      ...detach,
+      'swarm',
+      ...whole.slice(0, 2),
+      '--name=behind',
+      '--',
+      'true'
+    ])
+  )
+  t.is(left.code, 130, left.stdout)
+  await swarm('cancel', 'holder')
+  t.like(await swarm('job', 'wait', 'behind'), { code: 0 })
 })
 
 test(`${NEEDS} a script is refused while a finished job's files wait for a yes`, async (t) => {
@@ -126,10 +240,12 @@ test(`${NEEDS} a script is refused while a finished job's files wait for a yes`,
 test(`${NEEDS} the jobs of a sweep start alike, the later one's files win, and nothing is stopped`, async (t) => {
   t.timeout(TIMEOUT_MS)
   const { swarm, submit, read } = makeProject('sweep')
+  await submit('sleep 600', '--detach', '--name=still-running')
   await submit('sh train.sh slow', '--detach', '--name=sweep-slow')
   await untilEnded('sweep-', 1)
   t.regex((await submit('sh train.sh fast', '--detach', '--name=sweep-fast')).stderr, /without the files of sweep-slow/)
   await untilEnded('sweep-', 2)
+  await swarm('cancel', 'still-running')
   t.like(await swarm('job', 'wait', 'sweep-fast'), { code: 0 })
   const next = await submit('true')
   t.is(next.code, 0)
