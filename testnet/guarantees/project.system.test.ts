@@ -99,6 +99,8 @@ for (const row of ROWS)
     t.is(code, 125, stderr)
     t.regex(stderr, /directory that has other files here: .*out/)
     t.deepEqual(filesOf(folder), before)
+    t.like(await submit('mv out old; mv kept/deep out', '--yes'), { code: 125 })
+    t.deepEqual(readTree(join(folder, 'out')), { a: '1\n', 'old.log': 'unsent' })
   })
 
 test(`${NEEDS} a returned file travels again, even if its name looks like a secret's`, async (t) => {

@@ -4,13 +4,11 @@ import { readDeleted, REMADE_MARK } from '../../files/transfer/result-notes.ts'
 import { type EntryType, hasLinkAbove, namesIn, parentsOf, statOf, typeOf } from '../../files/tree/disk.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import type { Baseline } from './baseline.ts'
+import { LITTER } from './folders.ts'
 import type { Journal } from './journal.ts'
 import type { Written } from './ledger.ts'
 import { type Facts, pathsByType, type Returned } from './plan.ts'
 import type { JobRecord } from './record.ts'
-
-/** Python and macOS leave these in a directory that was merely read. */
-const LITTER = ['__pycache__', '.DS_Store']
 
 /** Absolute paths of the upload. */
 export interface Removals {

@@ -1,9 +1,12 @@
 /** The directories that the files of a result go into. */
 import fs from 'node:fs'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { bytesOf } from '../../files/archive/byte-names.ts'
-import { hasLinkAbove, parentsOf, statOf } from '../../files/tree/disk.ts'
+import { hasLinkAbove, namesIn, parentsOf, statOf } from '../../files/tree/disk.ts'
 import type { Decision } from './plan.ts'
+
+/** Python and macOS leave these in a directory that was merely read. */
+export const LITTER = ['__pycache__', '.DS_Store']
 
 export interface Folder {
   path: string
@@ -37,14 +40,22 @@ export function foldersAboveWrites(writes: readonly Decision[]): Folder[] {
 
 /** Removes the new directories whose files were not written after all. */
 export function removeEmptyFolders(folders: readonly Folder[], writes: readonly Decision[]): void {
-  const wanted = new Set(
-    writes.flatMap(({ path, type, action }) => (type === 'folder' && action !== 'delete' ? path : []))
+  // A directory is known to have moved only by its files.
+  const moved = writes.filter(
+    ({ type, action, origin }) => type === 'folder' && action === 'add' && origin !== undefined
   )
-  const paths = folders.flatMap(({ path, isNew }) => (isNew && !wanted.has(path) ? path : []))
+  const paths = [...folders.filter(({ isNew }) => isNew), ...moved].map(({ path }) => path)
   for (const path of paths.toSorted((a, b) => b.length - a.length))
     try {
       if (!hasLinkAbove(path)) fs.rmdirSync(bytesOf(path))
     } catch {
       // It has files.
     }
+}
+
+/** Empties a directory that has nothing else. */
+export function removeLitter(folder: string): void {
+  const names = namesIn(folder)
+  if (names.every((name) => LITTER.includes(name)))
+    for (const name of names) fs.rmSync(bytesOf(join(folder, name)), { recursive: true })
 }

@@ -14,7 +14,15 @@ import { internalError } from '../command/errors.ts'
 import { statOf } from '../../files/tree/disk.ts'
 import { removeLeftover } from '../../files/tree/writer.ts'
 import { LargeFiles } from './large-files.ts'
-import { type JobRecord, readRecord, recordsFolder, removeExpired } from './record.ts'
+import {
+  hasResultHere,
+  type JobRecord,
+  openRecords,
+  readRecord,
+  recordsFolder,
+  removeExpired,
+  rootOf
+} from './record.ts'
 
 const LOCK_TIMEOUT_MS = 10 * 60_000
 
@@ -28,6 +36,8 @@ const ChangeSchema = z.object({
   appended: z.object({ at: z.number(), end: z.number() }).optional(),
   /** The mode of a deleted directory, and of an entry that got another mode in place. */
   mode: z.number().optional(),
+  /** The owner of a deleted directory. */
+  owner: z.object({ uid: z.number(), gid: z.number() }).optional(),
   /** The earlier result that got the replaced file back. See `large-files.ts`. */
   returnedTo: z.string().optional(),
   /** What an earlier apply of the same job changed at this path. It is the next to be undone. */
@@ -68,6 +78,12 @@ export class Journal {
   /** Those that were not undone. */
   get changes(): Change[] {
     return [...this.#changes.values()].filter(({ isUndone }) => !isUndone)
+  }
+
+  /** Whether an unfinished job may still read the files of this job's result. */
+  get isContinued(): boolean {
+    const open = this.submission === undefined ? [] : openRecords(this.#dataDir, rootOf(this.submission))
+    return open.some((record) => record.pending && record.continues?.includes(this.#job) && !hasResultHere(record))
   }
 
   /** When the last change was recorded, by the clock of the file system. */

@@ -15,6 +15,8 @@ import { createFile, removeLeftover, setTime } from '../../files/tree/writer.ts'
 import { recordsFolder } from './record.ts'
 
 export const LARGE_BYTES = 64 << 20
+/** An entry that takes over the rights of another has this mode until then. */
+export const PRIVATE_MODE = 0o600
 const TEMPORARY_NAME = '.swarm-apply-large'
 
 const MovedSchema = z.object({ from: z.string(), version: z.string(), mode: z.number(), mtimeMs: z.number() })
@@ -102,15 +104,22 @@ export class LargeFiles {
 /**
  * Stages a file of a result. A large one is cloned, or gets a second name until `leaveLinks` takes the first, so that
  * no crash can lose it. A confined node could keep such a file open and write to it later, so its files are copied.
+ * @param mode undefined if the caller sets it later. The result's own file keeps its mode until then
+ * @param mayMove false if the result must keep its file
  * @returns whether the result should give up its file
  */
-export async function stageFile(from: string, staged: string, mode: number): Promise<boolean> {
+export async function stageFile(
+  from: string,
+  staged: string,
+  mode: number | undefined,
+  mayMove = true
+): Promise<boolean> {
   const source = statOf(from)
   if (source?.isSymbolicLink() === true) throw new Error('it was moved out of the result, and has been deleted since')
-  const fd = createFile(staged, mode)
+  const fd = createFile(staged, mode ?? PRIVATE_MODE)
   if (!isLarge(source) || source.nlink > 1 || isNodeWritten(from) || hasLinkAbove(from)) {
     await copy(from, fd)
-    return isLarge(source) && source.dev === statOf(staged)?.dev
+    return mayMove && isLarge(source) && source.dev === statOf(staged)?.dev
   }
   // The empty file shows what the umask and the directory give to a new one.
   const created = fs.fstatSync(fd)
@@ -120,11 +129,12 @@ export async function stageFile(from: string, staged: string, mode: number): Pro
     () => true,
     () => false
   )
-  if (isCloned || tryLink(from, staged)) {
+  if (!isCloned && !(mayMove && tryLink(from, staged))) await copy(from, createFile(staged, mode ?? PRIVATE_MODE))
+  else if (mode !== undefined) {
     if (statOf(staged)?.gid !== created.gid) fs.lchownSync(bytesOf(staged), -1, created.gid)
     fs.chmodSync(bytesOf(staged), created.mode & 0o777)
-  } else await copy(from, createFile(staged, mode))
-  return !isCloned && source.dev === created.dev
+  }
+  return mayMove && !isCloned && source.dev === created.dev
 }
 
 export function isSameFile(path: string, other: string): boolean {

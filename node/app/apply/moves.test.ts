@@ -96,6 +96,7 @@ attributesTest('[needs root, Python and ACLs] the owner, the ACL and extended at
   t.is(python(machine.project, 'describe', 'replaced', 'large', 'new', 'log', 'log.1', 'old', 'old/file'), before)
   t.like(readTree(machine.project), { replaced: 'a', new: '3', 'log.1': '4' })
   await job.undo()
+  t.like(fs.statSync(join(machine.project, 'folder')), { uid: 1234, gid: 4321 })
   const files = names.filter((name) => name !== 'folder')
   t.regex(python(machine.project, 'describe', ...files) ?? '', /^(.*?1234, 4321.*?posix_acl_access){6}/)
 })
@@ -144,3 +145,53 @@ for (const [what, { unsent, result, stays }] of Object.entries(REMADE))
     t.deepEqual(readTree(join(machine.project, 'run')), stays ? before : readTree(inResult(job, 'run')))
     t.deepEqual(new Set(Object.values(reasonsOf(machine, files))), new Set(stays ? ['occupied'] : []))
   })
+
+test("a directory that the job did not get keeps its mode, and so does a file after the user's own chmod", async (t) => {
+  using machine = new Machine({ tool: 'a' })
+  const job = await machine.run([{ 'swarm-tmp': '/', tool: 'a' }])
+  fs.chmodSync(inResult(job, 'swarm-tmp'), 0o700)
+  fs.chmodSync(join(machine.project, 'tool'), 0o755)
+  await job.apply()
+  t.deepEqual(modesOf(machine, '../../tmp', 'tool'), ['755', '755'])
+})
+
+test("a file with an ACL's mask for a mode is paired, and its replacement is undone", async (t) => {
+  using machine = new Machine({ old: 'a', replaced: 'b' })
+  for (const name of ['old', 'replaced']) fs.chmodSync(join(machine.project, name), 0o670)
+  const job = await machine.run([{ ...deleting('old'), new: 'a', replaced: 'c' }])
+  await job.apply()
+  t.deepEqual(modesOf(machine, 'new', 'replaced'), ['670', '670'])
+  await job.undo()
+  t.deepEqual(readTree(machine.project), { old: 'a', replaced: 'b' })
+})
+
+test('a moved directory and a large file get their modes, wherever the first apply is interrupted', async (t) => {
+  t.timeout(300_000)
+  for (let steps = 0, isInterrupted = true; isInterrupted; steps += 2) {
+    using machine = new Machine({ model: 'old', 'run/a': 'a' })
+    const job = await machine.run([{ ...deleting('run', 'run/a'), model: 'new', 'old/a': 'a' }])
+    fs.truncateSync(inResult(job, 'model'), LARGE_BYTES)
+    let left = Infinity
+    const throwIfAborted = (): void => {
+      if (left-- <= 0) throw new Error('interrupted')
+    }
+    const confirm = async (): Promise<boolean> => (left = steps + 1) > 0
+    await job.apply({ confirm, signal: { aborted: false, throwIfAborted } as AbortSignal }).catch(() => {})
+    isInterrupted = left < 0
+    await job.apply()
+    t.deepEqual(modesOf(machine, 'model', 'old', 'old/a'), ['644', '755', '644'], `after ${steps} steps`)
+  }
+})
+
+test('a removed directory goes with its litter, also to make way for a link', async (t) => {
+  using machine = new Machine({ '.gitignore': '.DS_Store\n', 'latest/a': 'a', 'latest/.DS_Store': '' })
+  const job = await machine.run([{ ...deleting('latest', 'latest/a'), 'run/a': 'a', latest: '-> run' }])
+  t.true(isComplete(await job.apply(), job.record, true))
+  t.deepEqual(readTree(machine.project), { '.gitignore': '.DS_Store\n', 'run/a': 'a', latest: '-> run' })
+})
+
+test('hidden files of the home leave the result complete, also if the members differ', async (t) => {
+  using machine = new Machine()
+  const job = await machine.run([{ 'swarm-home/.config/id': '1' }, { 'swarm-home/.config/id': '2' }])
+  t.true(isComplete(await job.apply(), job.record, true))
+})

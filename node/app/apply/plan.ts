@@ -36,6 +36,7 @@ export interface Local {
   isEdited: boolean
   /** Its version in the job's upload, or empty if that is unknown. Undefined if the job did not get it. */
   sentVersion: string | undefined
+  sentMode: number | undefined
   wasSentWithContent: boolean
   isTracked: boolean
   /** Whether an earlier apply has written this version. */
@@ -238,8 +239,8 @@ function decideEach(facts: Facts): Decision[] {
     const local = facts.local.get(path)
     const known = { ...file, local, append: facts.appends.get(path), origin: originOf(file, facts), questions: [] }
     if (isOccupied(path)) return { ...known, action: 'keep', reason: 'occupied' }
-    if (isConflict(file)) return { ...known, action: 'keep', reason: 'conflict' }
-    if (file.type === 'other') return { ...known, action: 'keep', reason: 'unsafe' }
+    const flaw = isConflict(file) ? 'conflict' : file.type === 'other' ? 'unsafe' : undefined
+    if (flaw !== undefined) return { ...known, action: 'keep', reason: protection.reasonFor(path) ?? flaw }
     const overlap = known.append === undefined ? facts.overlaps.get(path) : undefined
     const same = ifAlreadyHere(known, overlap, facts, protection)
     if (same !== undefined && !changesMode(known)) return same
@@ -257,9 +258,11 @@ function decideEach(facts: Facts): Decision[] {
 function originOf(file: Returned, { local, origins, umask }: Facts): Origin | undefined {
   if (isDeletion(file) || (file.type !== 'file' && file.type !== 'folder')) return undefined
   const here = local.get(file.path)
-  const own = here?.type === file.type ? { path: file.path, mode: here.mode } : undefined
+  // The job has made its own of a directory that it did not get, such as `/tmp`.
+  const isSame = here?.type === file.type && (here.type === 'file' || here.sentVersion !== undefined)
+  const own = isSame ? { path: file.path, mode: here.mode } : undefined
   const origin = here?.version === file.version ? own : (origins.get(file.path) ?? own)
-  return origin && { path: origin.path, mode: modeAfter(file, origin.mode, umask) }
+  return origin && { path: origin.path, mode: modeAfter(file, origin.mode, umask, local.get(origin.path)?.sentMode) }
 }
 
 export function changesMode({ path, local, origin }: Pick<Decision, 'path' | 'local' | 'origin'>): boolean {

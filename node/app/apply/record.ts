@@ -129,6 +129,11 @@ export function removeExpired(folder: string, currentJob: string): void {
   }
 }
 
+export function hasResultHere({ output }: JobRecord): boolean {
+  const names = statOf(output)?.isDirectory() === true ? namesIn(output) : []
+  return names.some((name) => statOf(join(output, name))?.isDirectory())
+}
+
 export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): string {
   // The command finds the work of `@deputy` by itself, and no ssh host begins with `@`.
   return `swarm ${host === '' || host.startsWith('@') ? '' : `--on ${host} `}job apply ${job}`

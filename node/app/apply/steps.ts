@@ -11,6 +11,7 @@ import {
   writeTree
 } from '../../files/tree/writer.ts'
 import { DATABASE_HEADER, databasePathOf, openDatabases } from './databases.ts'
+import { removeLitter } from './folders.ts'
 import type { Journal } from './journal.ts'
 import { copyWithTime, isSameFile, type LargeFiles, type Moved, tryLink } from './large-files.ts'
 import type { KeepReason, Origin } from './plan.ts'
@@ -63,8 +64,14 @@ interface StepOptions {
 export async function carryOut(steps: readonly Step[], options: StepOptions): Promise<void> {
   const { journal, large, signal } = options
   const stagingPath = (path: string): string => journal.stagingPath(path)
+  const hasRemovals = steps.some(isRemoval)
+  const makeWay = async (step: Step): Promise<void> => {
+    await check(step)
+    if (isRemoval(step) && step.found.version === FOLDER) removeLitter(step.path)
+  }
   const prepare = async (batch: Batch<Step>): Promise<void> => {
-    await batch.forEach(async (step) => void (step.found.version !== '' && (await check(step))))
+    // A new name that is taken matters here only if it is where a deleted file has gone.
+    await batch.forEach(async (step) => void ((step.found.version !== '' || hasRemovals) && (await check(step))))
     await adoptAttributes(batch, journal)
     await keepMovesWhole(batch)
     await keepDatabasesWhole(steps, batch)
@@ -75,7 +82,7 @@ export async function carryOut(steps: readonly Step[], options: StepOptions): Pr
   }
   try {
     for (const batch of batchesOf(steps))
-      for (const [step, error] of await writeTree(batch, { stagingPath, prepare, makeWay: check, signal }))
+      for (const [step, error] of await writeTree(batch, { stagingPath, prepare, makeWay, signal }))
         step.outcome = outcomeOf(error)
   } catch (error) {
     // After an interruption, no file may be both the project's and a result's.
@@ -116,23 +123,26 @@ async function check(step: Step): Promise<void> {
 
 async function adoptAttributes(batch: Batch<Step>, journal: Journal): Promise<void> {
   const adoptions = new Map<Step, Adoption>()
-  for (const step of batch.writes) {
-    const { path, type, origin } = step
-    if (origin === undefined || batch.errors.has(step)) continue
-    adoptions.set(step, {
-      path: type === 'folder' ? path : journal.stagingPath(path),
-      from: origin.path,
-      mode: origin.mode
-    })
-  }
+  for (const step of batch.writes)
+    if (step.origin !== undefined && !batch.errors.has(step))
+      adoptions.set(step, adoptionOf(step, step.origin, journal))
   await copyExtendedAttributes([...adoptions.values()])
-  // A directory's files matter more than its owner.
-  for (const [{ type }, adoption] of adoptions)
-    if (type === 'folder') setOwnerAndMode({ ...adoption, mode: adoption.mode | 0o700 })
+  for (const [{ type }, adoption] of adoptions) if (type === 'folder') setOwnerAndMode(adoption)
   await batch.forEach((step) => {
     const adoption = adoptions.get(step)
-    if (adoption !== undefined && !setOwnerAndMode(adoption)) throw new Skipped('other-owner')
+    // What looks like a move of somebody else's file may be a new file with the same content.
+    if (adoption !== undefined && !setOwnerAndMode(adoption) && adoption.from === step.path)
+      throw new Skipped('other-owner')
   })
+}
+
+/** An origin that was in the way has been removed by now, and is in the journal. */
+function adoptionOf({ path, type }: Step, { path: from, mode }: Origin, journal: Journal): Adoption {
+  const info = statOf(from)
+  if (type !== 'folder')
+    return { path: journal.stagingPath(path), from: info?.isFile() === true ? from : journal.savedPath(from), mode }
+  const isThere = from !== path && info?.isDirectory() === true
+  return { path, from: isThere ? from : '', mode: mode | 0o700, owner: journal.changeAt(from)?.owner }
 }
 
 /** The plan does the same for the files that it leaves out. */

@@ -300,6 +300,7 @@ async function localEntries(
       isChanged,
       isEdited: isChanged && !isReturned,
       wasSentWithContent: sent !== undefined && (sizeOf(sent) > 0 || sent.isInherited === true),
+      sentMode: sent?.mode,
       sentVersion: sent && (sent.version ?? ''),
       isTracked: isFile && isWithin(path, record.project) && (await tracked.has(relative(record.project, path))),
       isReturned,

@@ -113,7 +113,8 @@ function restoringStep({ path, before, mode, returnedTo }: Change, found: Step['
   const base = { path, version: before, found }
   const target = targetIn(before)
   if (target !== undefined) return { ...base, type: 'link', target }
-  if (before === FOLDER) return { ...base, type: 'folder', mode }
+  if (before === FOLDER)
+    return { ...base, type: 'folder', mode, origin: mode === undefined ? undefined : { path, mode: mode & 0o7777 } }
   const saved = journal.savedPath(path)
   const create = async (staged: string): Promise<void> => {
     const from = returnedTo ?? ''

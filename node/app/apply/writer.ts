@@ -6,7 +6,7 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 import { type Folder, foldersAboveWrites, removeEmptyFolders } from './folders.ts'
 import { writeInPlace } from './in-place-writer.ts'
 import type { Change, Journal } from './journal.ts'
-import { isLarge, isSameFile, type LargeFiles, stageFile, tryLink } from './large-files.ts'
+import { isLarge, isSameFile, type LargeFiles, PRIVATE_MODE, stageFile, tryLink } from './large-files.ts'
 import { beforeUmask } from './modes.ts'
 import type { Decision } from './plan.ts'
 import { ABSENT, carryOut, FOLDER, type Step } from './steps.ts'
@@ -27,7 +27,7 @@ export async function writePlan(
   const writes = plan.filter(({ action }) => STAGED.includes(action))
   const folders = foldersAboveWrites(writes)
   const times = timesOf(plan, folders, journal)
-  const stepOf = stepsOf(writes, times)
+  const stepOf = stepsOf(writes, times, !journal.isContinued)
   const steps = [...stepOf.values()]
   const folderSteps = folders.map((folder) => folderStep(folder, times))
   const newFolders = folderSteps.filter((_, at) => folders[at]?.isNew)
@@ -52,7 +52,8 @@ function timesOf(plan: readonly Decision[], folders: readonly Folder[], journal:
   return localTimes(times, journal.submission?.submittedAt ?? 0, Math.min(arrivedAtMs || Infinity, Date.now()))
 }
 
-function stepsOf(writes: readonly Decision[], times: Times): Map<Decision, Step> {
+/** @param mayMove whether the result may give up its large files */
+function stepsOf(writes: readonly Decision[], times: Times, mayMove: boolean): Map<Decision, Step> {
   const deleted = new Set(writes.flatMap(({ path, action }) => (action === 'delete' ? path : [])))
   const stagedByInode = new Map<string, string>()
   const stepOf = (file: Decision): Step => {
@@ -61,28 +62,38 @@ function stepsOf(writes: readonly Decision[], times: Times): Map<Decision, Step>
     const base = { path, version, mtimeMs: times.get(file.mtimeMs), found: deleted.has(path) ? ABSENT : local }
     const target = targetIn(version)
     if (target !== undefined) return { ...base, type: 'link', target }
-    if (file.type === 'folder') return { ...base, type: 'folder', origin, mode: firstModeOf(file) }
-    const step: Step = { ...base, type: 'file', origin, create: (staged) => stage(file, step, staged, stagedByInode) }
+    if (file.type === 'folder') return { ...base, type: 'folder', origin, mode: newModeOf(file) ?? PRIVATE_MODE }
+    const step: Step = {
+      ...base,
+      type: 'file',
+      origin,
+      create: (staged) => stage(file, step, staged, { stagedByInode, mayMove })
+    }
     return step
   }
   return new Map(writes.map((file) => [file, stepOf(file)]))
 }
 
 /** @param stagedByInode the staged file for each hard-linked file of the result */
-async function stage(file: Decision, step: Step, staged: string, stagedByInode: Map<string, string>): Promise<void> {
+async function stage(
+  file: Decision,
+  step: Step,
+  staged: string,
+  { stagedByInode, mayMove }: { stagedByInode: Map<string, string>; mayMove: boolean }
+): Promise<void> {
   const { from, version, content, mtimeMs } = file
-  const mode = firstModeOf(file)
-  if (content !== undefined) return writeAndClose(createFile(staged, mode), content)
+  const mode = newModeOf(file)
+  if (content !== undefined) return writeAndClose(createFile(staged, mode ?? PRIVATE_MODE), content)
   const inode = inodeOf(from)
   const twin = stagedByInode.get(inode ?? '')
   if (twin !== undefined && tryLink(twin, staged)) return
-  if (await stageFile(from, staged, mode)) step.moved = { from, version, mode: file.mode & 0o777, mtimeMs }
+  if (await stageFile(from, staged, mode, mayMove)) step.moved = { from, version, mode: file.mode & 0o777, mtimeMs }
   if (inode !== undefined) stagedByInode.set(inode, staged)
 }
 
-/** An entry that takes over the rights of another is private until it has them. */
-function firstModeOf({ mode, origin }: Decision): number {
-  return origin === undefined ? beforeUmask(mode) : 0o600
+/** Undefined for an entry that takes over the mode of another. */
+function newModeOf({ mode, origin }: Decision): number | undefined {
+  return origin === undefined ? beforeUmask(mode) : undefined
 }
 
 function writeAndClose(fd: number, content: Buffer): void {
@@ -120,12 +131,13 @@ function changeOf({ path, version, found }: Step, earlier: Change | undefined, l
   if (found.version === '' && earlier?.isUndone === false && earlier.appended === undefined)
     return { ...earlier, after: version }
   const moved = large.movedTo(path)
+  const folder = found.version === FOLDER ? statOf(path) : undefined
   return {
     path,
     before: found.version,
     after: version,
     isUndone: false,
-    ...(found.version === FOLDER && { mode: statOf(path)?.mode }),
+    ...(folder && { mode: folder.mode, owner: { uid: folder.uid, gid: folder.gid } }),
     ...(earlier?.isUndone === false && { previous: earlier }),
     // It repeats the earlier change, which may have been interrupted.
     ...(earlier?.before === found.version && { returnedTo: earlier.returnedTo, previous: earlier.previous }),

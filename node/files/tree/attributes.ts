@@ -26,6 +26,8 @@ export interface Adoption {
   /** The entry whose attributes it gets, if that still exists. */
   from: string
   mode: number
+  /** For the case that it does not. */
+  owner?: { uid: number; gid: number } | undefined
 }
 
 /** Call it before `setOwnerAndMode`. Only Linux has the programs, and what a file system refuses is left out. */
@@ -51,8 +53,8 @@ export async function copyExtendedAttributes(adoptions: readonly Adoption[]): Pr
 }
 
 /** Returns false if this user may not give the entry that owner or group. */
-export function setOwnerAndMode({ path, from, mode }: Adoption): boolean {
-  const old = statOf(from)
+export function setOwnerAndMode({ path, from, mode, owner }: Adoption): boolean {
+  const old = statOf(from) ?? owner
   const isOwned = (): boolean => {
     const info = statOf(path)
     return old === undefined || (info?.uid === old.uid && info.gid === old.gid)
@@ -61,8 +63,9 @@ export function setOwnerAndMode({ path, from, mode }: Adoption): boolean {
     // Even with the same owner, this drops file capabilities, as a write does.
     fs.lchownSync(nativePath(path), old?.uid ?? -1, old?.gid ?? -1)
   } catch {
-    if (!isOwned()) return false
+    // The group alone may be one of hers.
+    ifSupported(() => fs.lchownSync(nativePath(path), -1, old?.gid ?? -1))
   }
   ifSupported(() => fs.chmodSync(nativePath(path), mode))
-  return true
+  return isOwned()
 }

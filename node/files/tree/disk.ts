@@ -32,8 +32,9 @@ export function typeOf(info: Stats): EntryType {
   return info.isDirectory() ? 'folder' : 'other'
 }
 
+/** By its owner, as uploads have it. With an ACL, the group's bits are only a mask. */
 export function isExecutable(mode: number): boolean {
-  return (mode & 0o111) !== 0
+  return (mode & 0o100) !== 0
 }
 
 /** Differs after any change of the file. Empty if nothing is there. */

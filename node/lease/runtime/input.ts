@@ -17,7 +17,13 @@ const CUT =
 
 /** Stores all of the input first, so that the program can measure it, seek in it and open it again. */
 export function withInputFile(argv: readonly string[], root: string): string[] {
-  return ['/bin/sh', '-c', 'cat > "$0" && exec "$@" < "$0"', `${root}${SandboxPaths.ray}/.swarm-stdin`, ...argv]
+  return [
+    '/bin/sh',
+    '-c',
+    'command -p cat > "$0" && exec "$@" < "$0"',
+    `${root}${SandboxPaths.ray}/.swarm-stdin`,
+    ...argv
+  ]
 }
 
 export interface InputOptions {

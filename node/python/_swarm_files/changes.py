@@ -22,7 +22,7 @@ _VIRTUALENV_MARKERS = ("pyvenv.cfg", "conda-meta")
 _CACHES = (".cache", ".ipynb_checkpoints")
 # The sign of a cache, which many programs put into theirs: https://bford.info/cachedir/
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
-# Made after the copy, where `/work` is one.
+# Where `/work` is a copy, this lists its folders as they were then, with their inode numbers.
 _COPIED = f"{ROOT}/ray/.work-copied"
 _NAMES_PER_CALL = 1000
 _GIT_INDEX = ".git/index"
@@ -132,29 +132,42 @@ def appended_after(path: str, info: os.stat_result, sent: str) -> int:
 
 def remade(work: str = WORK, sent: str = SENT, layer: str = LAYER) -> "list[str]":
     """The uploaded folders that the program has moved or removed, and then made anew."""
-    touched: list[tuple[str, os.stat_result]] = []
+    touched: dict[str, int] = {}
+    # The path of each uploaded folder, by the number that it had when the program began.
+    uploaded: dict[int, str] = {}
     folders = [""]
     for folder in folders:
-        for entry in os.scandir(os.path.join(sent, folder)):
-            now = _lstat(os.path.join(work, folder, entry.name)) if entry.is_dir(follow_symlinks=False) else None
+        for entry in (each for each in os.scandir(os.path.join(sent, folder)) if each.is_dir(follow_symlinks=False)):
+            path, before = folder + entry.name, entry.stat()
+            uploaded[before.st_ino] = path
+            now = _lstat(os.path.join(work, path))
             if now is not None and stat.S_ISDIR(now.st_mode):
-                folders.append(f"{folder}{entry.name}/")
-                if now.st_mtime_ns != entry.stat().st_mtime_ns:
-                    touched.append((folder + entry.name, now))
+                folders.append(f"{path}/")
+                if now.st_mtime_ns != before.st_mtime_ns:
+                    touched[path] = now.st_ino
+    mark = _lstat(_COPIED)
     if os.path.ismount(layer):
         # An overlay shows the number of the uploaded folder for as long as it is that folder.
-        return [path for path, now in touched if now.st_ino == getattr(_lstat(os.path.join(layer, path)), "st_ino", None)]
-    mark = _lstat(_COPIED)
-    paths = [path for path, _ in touched]
-    return [] if mark is None else [path for path, born in zip(paths, _birth_times(work, paths)) if born > mark.st_mtime]
+        new = {path for path in touched if touched[path] == getattr(_lstat(os.path.join(layer, path)), "st_ino", None)}
+    elif mark is not None:
+        with open(_COPIED, "rb") as file:
+            rows = [row.partition(b" ") for row in file.read().split(b"\0") if row]
+        uploaded = {int(number): os.fsdecode(path) for number, _, path in rows}
+        # A new folder often gets the number of the one that was just removed.
+        new = {path for path, born in zip(touched, _birth_times(work, list(touched))) if born > mark.st_mtime}
+    else:
+        return []
+    return [path for path in touched if path in new or uploaded.get(touched[path], path) != path]
 
 
 def _birth_times(folder: str, paths: "list[str]") -> "list[float]":
     """Python has no `statx`. A time is 0 on a file system that keeps none."""
     times: list[float] = []
     for at in range(0, len(paths), _NAMES_PER_CALL):
-        command = ["/usr/bin/stat", "--format=%.9W", "--", *paths[at : at + _NAMES_PER_CALL]]
-        times += map(float, subprocess.check_output(command, cwd=folder, env={}).split())
+        names = paths[at : at + _NAMES_PER_CALL]
+        command = ["/usr/bin/stat", "--format=%.9W", "--", *names]
+        output = subprocess.run(command, cwd=folder, env={}, stdout=subprocess.PIPE, check=False).stdout.split()
+        times += map(float, output) if len(output) == len(names) else [0.0] * len(names)
     return times
 
 

@@ -34,7 +34,7 @@ _OF_TOOLS_IN_HOME = (
     r"|\.local/(bin|lib|share/(uv|virtualenv|pipx|mamba))|\.(vscode|cursor)-server|nltk_data|scikit_learn_data"
     r"|\.cache/(huggingface|torch(_extensions)?|pip|uv|pypoetry|conda|mamba|rattler|wandb|matplotlib|fontconfig|vllm"
     r"|flashinfer|jax|numba|clip|whisper|kagglehub|modelscope|gdown|llama\.cpp|outlines|ms-playwright|ccache|swarm)"
-    r"|\.config/(matplotlib|wandb|Ultralytics|pip|uv|vllm|ipython|jupyter|procps|htop)"
+    r"|\.config/(matplotlib|wandb|Ultralytics|pip|uv|vllm|ipython|jupyter|procps|htop|gh|gcloud|rclone|kaggle)"
     r"|\.swarm-.*|sky_workdir|\.(ray|ipython|jupyter|matplotlib|java|pki|dbus|netrc|wget-hsts|lesshst|viminfo|\w+_history)"
     r"|\.keras/keras\.json|\.ssh/known_hosts.*|\.local/(state|share/jupyter)"
 )

@@ -1,15 +1,22 @@
 /** Applies a result without `swarm job apply`: when the user has watched its job end, or submits her next one. */
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { NodeErrorCode } from '../../../core/errors.ts'
 import { someNames } from '../../../core/text/some-names.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
-import { namesIn, statOf } from '../../../files/tree/disk.ts'
+import { statOf } from '../../../files/tree/disk.ts'
 import { resolveStrict } from '../../../jobs/fields/strict.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { forgetUnresumable, readUnresumable } from '../../apply/incomplete.ts'
 import type { Question } from '../../apply/plan.ts'
-import { applyCommand, type JobRecord, markSettled, openRecords, readRecord } from '../../apply/record.ts'
+import {
+  applyCommand,
+  hasResultHere,
+  type JobRecord,
+  markSettled,
+  openRecords,
+  readRecord
+} from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { describeFailure, type ErrorReport, printFailure, UsageError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
@@ -174,11 +181,6 @@ function nameEnded(ended: readonly Ended[], { err }: Output): void {
   if (records[0] === undefined) return
   const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
   err.line(`this starts without the files of ${names}; to apply a result: ${applyCommand(records[0])}`)
-}
-
-function hasResultHere({ output }: JobRecord): boolean {
-  const names = statOf(output)?.isDirectory() === true ? namesIn(output) : []
-  return names.some((name) => statOf(join(output, name))?.isDirectory())
 }
 
 interface Ended {

@@ -30,8 +30,12 @@ import { shmOf } from './traces.ts'
 const NOT_READY_MODE = 0o1755
 
 /** Copies entry by entry, since `cp -a sent/. work` would clear the sticky bit too early. */
-const COPY_WORK =
-  'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} + && : > ray/.work-copied && chmod 0755 work'
+const COPY_WORK = [
+  'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} +',
+  // For `changes.py`.
+  String.raw`find work -type d -fprintf ray/.work-copied '%i %P\0'`,
+  'chmod 0755 work'
+].join(' && ')
 
 /** The script that links a venv. It is copied into the sandbox, because installers in the job run it too. */
 const LINKED_VENV = new URL('./supervisor/linked_venv.py', import.meta.url)

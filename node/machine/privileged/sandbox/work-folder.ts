@@ -23,8 +23,8 @@ import type { ExecSpec, SandboxProcess } from '../verbs.ts'
  */
 const NOT_READY_MODE = 0o1755
 
-/** By the time of `.work-copied`, `changes.py` tells the copy's directories from those that the job makes. */
-const COPY_SCRIPT = 'exec 2>&1; cp -a /sent/. /work && : > /ray/.work-copied && chmod 0755 /work'
+/** By `.work-copied`, `changes.py` tells the copy's directories from those that the job makes or moves. */
+const COPY_SCRIPT = String.raw`exec 2>&1; cp -a /sent/. /work && find /work -type d -fprintf /ray/.work-copied '%i %P\0' && chmod 0755 /work`
 
 /** By then a small result has been sent and the job's files have been deleted, so the sync competes with neither. */
 const UNMOUNT_DELAY_MS = 1000
