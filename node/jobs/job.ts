@@ -381,8 +381,6 @@ export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'data' | 
 
 export interface UnappliedJob extends Pick<LocalPlaces, 'project' | 'workingDir' | 'isInPlace'> {
   job: string
-  /** The jobs whose files it has got in the same way. */
-  continues: string[]
   /** Why the new job must not get its files. */
   refusal?: string | undefined
 }

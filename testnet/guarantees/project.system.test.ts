@@ -138,7 +138,7 @@ async function open(swarm: ReturnType<typeof makeProject>['swarm'], name: string
 
 test(`${NEEDS} a chain of jobs with --after equals the local commands, with large files and deletions`, async (t) => {
   t.timeout(TIMEOUT_MS)
-  const large = (text: string, name: string) => `mkdir -p runs/large; yes ${text} | head -c 40M > runs/large/${name}`
+  const large = (text: string, name: string) => `mkdir -p runs/large; yes ${text} | head -c 65M > runs/large/${name}`
   const first = `sh train.sh; ${large('kept', 'kept')}; ${large('old', 'model')}; ${large('old', 'gone')}`
   const chain = [
     `sh train.sh; ${large('new', 'model')}; rm runs/large/gone`,
@@ -170,7 +170,7 @@ test(`${NEEDS} a job after a sweep gets all rows, and nothing of a result that s
   await submit('echo ok >> rows', '--detach', '--name=row-2')
   await submit('echo apart >> rows', '--detach', '--name=row-3', '--output=../apart')
   await submit('wc -l < rows >> rows', '--detach', '--name=summary', ...[1, 2, 3].map((at) => `--after=row-${at}`))
-  const wider = await submit('true', '--after=row-1', '--only=anyone', '--yes')
+  const wider = await swarm('run', '--after=row-1', '--only=anyone', '--yes', '--', 'true')
   t.regex(wider.stderr, /cannot get the files of .* providers that could not get that job/)
   await open(swarm, 'row-1')
   const { code, stderr } = await swarm('job', 'wait', 'summary')

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import fs, { type Stats } from 'node:fs'
 import { pacer } from '../../core/disk/file-calls.ts'
+import { headerBytesOf } from '../../files/tree/header.ts'
 import { isExecutable, openFile, stampOf, statOf } from '../../files/tree/disk.ts'
 import { type Sent, sizeOf } from './baseline.ts'
 import type { Change } from './journal.ts'
@@ -73,9 +74,10 @@ export async function findAppend(
   // The file's other names may be ones that no job may write.
   if (present.info.nlink > 1) return undefined
   if (isExecutable(returned.info.mode) !== isExecutable(present.info.mode)) return undefined
-  if (!(await present.has(0, returned, start))) return undefined
-  if (sent.isInherited !== true && sent.version?.endsWith(await returned.digestOf(start)) === false) return undefined
-  const append = { range, digest: await returned.digestOf(range), arrivedBytes: 0 }
+  const sharedBytes = sent.isInherited === true ? headerBytesOf(from, start.end) : start.end
+  if (!(await present.has(0, returned, { at: 0, end: sharedBytes }))) return undefined
+  if (sent.version?.endsWith(await returned.digestOf(start)) === false) return undefined
+  const append = { range, sharedBytes, digest: await returned.digestOf(range), arrivedBytes: 0 }
   if (applied === undefined) return append
   if (applied.appended === undefined) return undefined
   // An interrupted apply, and that of the job's backup, have left the first of these bytes at the file's end.
@@ -93,14 +95,14 @@ export async function findAppend(
  */
 export async function writeAppend(
   { path, from }: { path: string; from: string },
-  { range, arrivedBytes }: Append,
+  { range, sharedBytes, arrivedBytes }: Append,
   stamp: string
 ): Promise<Range> {
   using returned = new OpenFile(from)
   using present = new OpenFile(path, fs.constants.O_RDWR | fs.constants.O_APPEND)
   // The user's script may go on writing its log.
   const isAsPlanned = stampOf(present.info) === stamp
-  if (!isAsPlanned && (arrivedBytes > 0 || !(await present.has(0, returned, { at: 0, end: range.at }))))
+  if (!isAsPlanned && (arrivedBytes > 0 || !(await present.has(0, returned, { at: 0, end: sharedBytes }))))
     throw new Skipped('changed')
   const { size } = present.info
   let writtenBytes = 0

@@ -87,13 +87,23 @@ export async function addInherited(
       baseline.delete(path)
       continue
     }
-    const version = continues.includes(entry.job) ? entry.version : baseline.get(path)?.version
-    baseline.set(path, { stamp: `0 ${sentBytes.get(path) ?? 0} 0 0`, version, isInherited: true })
+    // The job has not seen what the user or another job has added.
+    const isAsGot = entry.isNotReturned !== true && writersOf(entry).every((writer) => continues.includes(writer.job))
+    baseline.set(path, inherited(0, isAsGot && entry.isAppend !== true ? entry.version : undefined))
     for (const parent of parentsOf(path))
       if (parent !== project && isWithin(parent, project) && !baseline.has(parent))
         baseline.set(parent, { stamp: '', version: 'folder' })
   }
+  for (const [path, sizeBytes] of sentBytes) {
+    const sent = baseline.get(path)
+    if (isWithin(path, project) && (sent === undefined || sizeOf(sent) !== sizeBytes))
+      baseline.set(path, inherited(sizeBytes))
+  }
   await saveBaseline(dataDir, job, baseline)
+}
+
+function inherited(sizeBytes: number, version?: string): Sent {
+  return { stamp: `0 ${sizeBytes} 0 0`, version, isInherited: true }
 }
 
 /** Empty if there is none, or if it is damaged. */

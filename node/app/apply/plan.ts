@@ -58,7 +58,9 @@ export interface Range {
 export interface Append {
   /** In the job's version. */
   range: Range
-  /** The SHA-256 of those bytes. */
+  /** How many bytes the present file must share with the beginning of the job's. */
+  sharedBytes: number
+  /** The SHA-256 of the range. */
   digest: string
   /** How many of them an earlier apply has written. */
   arrivedBytes: number

@@ -246,7 +246,6 @@ export const SubmitSchema = SubmitFields.extend({
           project: AbsolutePath,
           workingDir: AbsolutePath,
           isInPlace: z.boolean(),
-          continues: z.array(z.string().max(64)).describe('the jobs whose files it has got in the same way'),
           refusal: z.string().max(1024).optional().describe('why this job must not get its files')
         })
       )

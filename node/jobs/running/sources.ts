@@ -8,7 +8,7 @@ import { readDeferred } from './requester/deferred-submission.ts'
 
 export async function sourcesInUse(views: readonly JobView[], files: JobFiles, wallMs: number): Promise<JobSources[]> {
   const sources: JobSources[] = []
-  for (const { job, phase, endedAt = 0, mayGetFiles } of views) {
+  for (const { job, phase, waitsFor, endedAt = 0, mayGetFiles } of views) {
     // Before the record, which takes over its sources when the job is offered.
     const deferred =
       phase === JobPhase.ended ? undefined : await readDeferred(files.deferredDir(job)).catch(unlessMissing)
@@ -17,7 +17,10 @@ export async function sourcesInUse(views: readonly JobView[], files: JobFiles, w
     const uploadTo = upload?.problem === undefined ? undefined : upload
     if (phase !== JobPhase.ended) {
       const name = parsePinnedAddress(image?.root ?? '')
-      const sets = data.map(({ root, hub, copy, except }) => ({ path: root, hub, copy, except }))
+      // Until the job is offered, its snapshot has the same datasets, and knows which results may change them.
+      const sets = (deferred !== undefined && waitsFor !== undefined ? [] : data).map(
+        ({ root, hub, copy, except }) => ({ path: root, hub, copy, except })
+      )
       sources.push({ data: sets, image: name && imageNameText(name), uploadTo })
     } else if (mayGetFiles === true && wallMs < endedAt + MAX_RETENTION_MS) sources.push({ uploadTo })
   }

@@ -23,11 +23,11 @@ export async function withUnapplied(
   if (pending.length === 0) return submission
   const { audience } = await recipientsOf(destination, env, submission.only)
   const jobs = pending.map((record) => {
-    const { job, project, isInPlace, continues = [] } = record
+    const { job, project, isInPlace } = record
     const problem = problemOf(record, audience, dataDir)
     const refusal =
       problem && `this job cannot get the files of ${job}, because ${problem}; submit it once that result is applied`
-    return { job, project, workingDir: record.workingDir, isInPlace, continues, refusal }
+    return { job, project, workingDir: record.workingDir, isInPlace, refusal }
   })
   return { ...submission, unapplied: { root: uploadRoot(workingDir, submission), jobs } }
 }

@@ -4,16 +4,19 @@
  */
 import { createWriteStream } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
-import { dirname, join, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createZstdCompress } from 'node:zlib'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { shownName } from '../../../files/archive/byte-names.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import type { PinnedSets } from '../../../files/data/pinned-sets.ts'
 import type { UnpackedOutput } from '../../../files/transfer/job-files.ts'
 import { readDeleted } from '../../../files/transfer/result-notes.ts'
 import { entriesOf } from '../../../files/transfer/result-places.ts'
-import { statOf } from '../../../files/tree/disk.ts'
+import { statOf, versionOf } from '../../../files/tree/disk.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import type { JobSubmission, UnappliedJob } from '../../job.ts'
 import type { Snapshot } from './deferred-submission.ts'
@@ -31,12 +34,16 @@ export interface ContinuationOptions {
 
 /**
  * Of the project's unapplied jobs, those that a job waits for, directly or through another.
- * @param after job IDs
+ * @param afterOf the jobs that a job was submitted to wait for
  * @throws NodeError earlierFailed
  */
-export function continuedJobs(unapplied: readonly UnappliedJob[], after: readonly string[]): UnappliedJob[] {
-  const ids = new Set(after)
-  for (const id of ids) for (const earlier of unapplied.find(({ job }) => job === id)?.continues ?? []) ids.add(earlier)
+export async function continuedJobs(
+  unapplied: readonly UnappliedJob[],
+  after: readonly string[],
+  afterOf: (job: string) => Promise<readonly string[]>
+): Promise<UnappliedJob[]> {
+  const ids = new Set(unapplied.length === 0 ? [] : after)
+  for (const id of ids) for (const earlier of await afterOf(id)) ids.add(earlier)
   const continued = unapplied.filter(({ job }) => ids.has(job))
   const refusal = continued.find((each) => each.refusal !== undefined)?.refusal
   if (refusal !== undefined) throw new NodeError(NodeErrorCode.earlierFailed, refusal)
@@ -59,7 +66,8 @@ export async function withEarlierFiles(
   const included = await includedFiles(data, pinnedSets)
   for (const files of included.values())
     for (const { path, file, sizeBytes } of files) tree.include(path, file, sizeBytes)
-  for (const job of jobs) for (const output of await outputsOf(job.job)) await addResult(tree, root, job, output)
+  const isIgnored = swarmIgnoreOf(tree.uploadDir)
+  for (const job of jobs) await addResult(tree, { root, job, isIgnored }, await outputsOf(job.job))
 
   const archive = join(scratch, 'upload.tar.zst')
   const tar = writeTar(tree.uploadDir, tree.uploadEntries(), { files: 0, bytes: 0, leftOut: [] })
@@ -114,17 +122,57 @@ async function includedFiles(
   return included
 }
 
-/** A job gets only the project, and has a `.git` of its own. */
-async function addResult(tree: LayeredTree, root: string, job: UnappliedJob, output: UnpackedOutput): Promise<void> {
+type IsIgnored = (path: string, isFolder: boolean) => Promise<boolean>
+
+/** Git's rules do not count, since a job also gets the ignored files that an earlier one returned. */
+function swarmIgnoreOf(dir: string): IsIgnored {
+  const known = new Map<string, Promise<IgnoreRules | undefined>>()
+  /** Undefined for a directory that is ignored. */
+  const rulesIn = async (folder: string): Promise<IgnoreRules | undefined> => {
+    if (folder === '.') return await readRules(dir, undefined, false)
+    const rules = await rulesOf(dirname(folder))
+    const name = basename(folder)
+    if (rules === undefined || rules.ignores(name, true, false)) return undefined
+    return await readRules(join(dir, folder), { rules, name }, false)
+  }
+  const rulesOf = (folder: string): Promise<IgnoreRules | undefined> => {
+    const rules = known.get(folder) ?? rulesIn(folder)
+    known.set(folder, rules)
+    return rules
+  }
+  return async (path, isFolder) => (await rulesOf(dirname(path)))?.ignores(basename(path), isFolder, false) ?? true
+}
+
+/**
+ * A job gets only the project, and has a `.git` of its own.
+ * @throws NodeError earlierFailed
+ */
+async function addResult(
+  tree: LayeredTree,
+  { root, job, isIgnored }: { root: string; job: UnappliedJob; isIgnored: IsIgnored },
+  outputs: readonly UnpackedOutput[]
+): Promise<void> {
   const inUpload = (path: string): string | undefined =>
     path !== root && isWithin(path, root) && !isWithin(path, join(root, '.git')) ? relative(root, path) : undefined
-  for (const name of await readDeleted(output.folder)) {
-    const path = inUpload(resolve(job.workingDir, name))
-    if (path !== undefined) tree.remove(path)
-  }
-  const appends = new Map(output.appends?.map(({ name, sentBytes }) => [name, sentBytes]))
-  for (const { name, path: local, from } of entriesOf(output.folder, { ...job, home: '/nowhere', tmp: '/nowhere' })) {
-    const path = inUpload(local)
-    if (path !== undefined) await tree.add(path, from, appends.get(name))
+  for (const { folder } of outputs)
+    for (const name of await readDeleted(folder)) {
+      const path = inUpload(resolve(job.workingDir, name))
+      if (path !== undefined) tree.remove(path)
+    }
+  const added = new Map<string, string>()
+  for (const { folder, appends = [] } of outputs) {
+    const sentBytes = new Map(appends.map((append) => [append.name, append.sentBytes]))
+    for (const { name, path: local, from, info } of entriesOf(folder, { ...job, home: '/nowhere', tmp: '/nowhere' })) {
+      const path = inUpload(local)
+      if (path === undefined || (await isIgnored(path, info?.isDirectory() === true))) continue
+      const twin = added.get(path)
+      added.set(path, from)
+      if (twin === undefined) await tree.add(path, from, sentBytes.get(name))
+      else if ((await versionOf(twin)) !== (await versionOf(from)))
+        throw new NodeError(
+          NodeErrorCode.earlierFailed,
+          `this job will not start, because the providers of ${job.job} returned different versions of ${shownName(path)}; see \`swarm job wait ${job.job}\``
+        )
+    }
   }
 }

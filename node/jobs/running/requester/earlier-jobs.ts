@@ -99,7 +99,9 @@ export class EarlierJobs {
         ? { ...set, isPending: true as const }
         : set
     )
-    const continued = continuedJobs(requested.unapplied?.jobs ?? [], after)
+    const afterOf = async (job: JobId): Promise<string[]> =>
+      (await this.#options.find(job).catch(() => undefined))?.record?.inputs?.after ?? []
+    const continued = await continuedJobs(requested.unapplied?.jobs ?? [], after, afterOf)
     const unapplied = requested.unapplied && { ...requested.unapplied, jobs: continued }
     const jobs = [...(requested.origin?.jobs ?? []), ...inputJobs, ...continued.map(({ job }) => job)]
     const awaited = unfinished.filter(({ job }) => dependencies.includes(job))

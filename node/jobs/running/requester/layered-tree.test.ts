@@ -54,16 +54,17 @@ test('nothing is written or deleted through a link of the upload', async (t) => 
   t.deepEqual([read('elsewhere/file'), read('upload/link/file')], ['safe', 'new'])
 })
 
-test('a job continues those that it waits for, and what these continue', (t) => {
+test('the rows of two chains all arrive, although neither has seen those of the other', async (t) => {
+  const { tree, write, read } = setUp(t, { rows: 'head\n' })
+  for (const [name, sentBytes] of Object.entries({ 'a\n': 5, 'b\n': 5, 'a\nA\n': 7, 'b\nB\n': 7 }))
+    await tree.add('rows', write(name, `head\n${name}`), sentBytes)
+  t.is(read('upload/rows'), 'head\na\nb\nA\nB\n')
+})
+
+test('a job continues those that it waits for, also through one whose result stays apart', async (t) => {
   const places = { project: '/p', workingDir: '/p', isInPlace: true }
-  const jobs = [
-    { ...places, job: 'a', continues: ['applied'] },
-    { ...places, job: 'beside', continues: [], refusal: 'not these' },
-    { ...places, job: 'b', continues: ['a'] }
-  ]
-  t.deepEqual(
-    continuedJobs(jobs, ['b', 'apart']).map(({ job }) => job),
-    ['a', 'b']
-  )
-  t.throws(() => continuedJobs(jobs, ['beside']), { message: 'not these' })
+  const jobs = ['train', 'beside'].map((job) => ({ ...places, job, ...(job === 'beside' && { refusal: 'not these' }) }))
+  const afterOf = async (job: string) => (job === 'apart' ? ['train'] : [])
+  t.deepEqual(await continuedJobs(jobs, ['apart'], afterOf), jobs.slice(0, 1))
+  await t.throwsAsync(continuedJobs(jobs, ['beside'], afterOf), { message: 'not these' })
 })

@@ -7,6 +7,7 @@ import { linkOrCopy } from '../../../core/disk/hard-link.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { checkMoved } from '../../../files/data/scan.ts'
 import { namesIn, nativePath, statOf, targetOf } from '../../../files/tree/disk.ts'
+import { headerBytesOf } from '../../../files/tree/header.ts'
 import { setTime } from '../../../files/tree/writer.ts'
 
 /** A larger file is faster as part of a dataset. */
@@ -106,7 +107,7 @@ export class LayeredTree {
     if (
       present === undefined ||
       present.sizeBytes <= sentBytes ||
-      !(await haveSameStart(present.file, file, sentBytes))
+      !(await haveSameStart(present.file, file, headerBytesOf(file, sentBytes)))
     )
       return undefined
     const merged = `${this.largeDir}.merged`

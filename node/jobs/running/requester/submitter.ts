@@ -7,6 +7,7 @@ import { audienceOf } from '../../../../protocol/requester/audience.ts'
 import { isDeferred } from '../../../../protocol/requester/placing/deferred.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { omitUndefined } from '../../../core/given.ts'
+import { DataErrorCode } from '../../../files/data/errors.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { resolveStrict } from '../../fields/strict.ts'
@@ -35,6 +36,7 @@ export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'secre
 /** No dataset has this name. */
 const EARLIER_FILES_DIR = '.earlier'
 const MAX_NAMED_PATHS = 8
+const MAX_TRIES = 5
 
 type NewJob = ReturnType<typeof newJob>
 
@@ -150,6 +152,14 @@ export class Submitter {
     return { ...packed, spec }
   }
 
+  /** Each job that continues a result links its files, which looks like a change to another one that reads them. */
+  async #packPatiently(submission: JobSubmission, id: NewJob, signal: AbortSignal, tries: number): Promise<PackedJob> {
+    return await this.#pack(submission, id, signal).catch(async (error: Error & { code?: string }) => {
+      if (tries === 1 || error.code !== DataErrorCode.changed) throw error
+      return await this.#packPatiently(submission, id, signal, tries - 1)
+    })
+  }
+
   /** Validates a deferred job as far as possible, and stores a snapshot of it. */
   async #packDeferred(requested: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
     const { node, earlier } = this.#options
@@ -205,7 +215,7 @@ export class Submitter {
           pinnedSets,
           outputsOf: async (other) => await earlier.outputsOf(other)
         })
-        const { spec, archive } = await this.#pack(submission, id, signal)
+        const { spec, archive } = await this.#packPatiently(submission, id, signal, paths.length > 0 ? MAX_TRIES : 1)
         const notes = {
           ...(archive.leftOut.length > 0 && { leftOut: archive.leftOut }),
           ...(paths.length > 0 && { inherited: { count: paths.length, paths: paths.slice(0, MAX_NAMED_PATHS) } })
