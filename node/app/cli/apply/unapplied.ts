@@ -1,7 +1,6 @@
 /** Tells the node which results the project still lacks, so that a job with `--after` can start from their files. */
 import { projectRoot, uploadRoot } from '../../../files/archive/upload-root.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
-import { ANYONE } from '../../../core/text/only.ts'
 import { Journal } from '../../apply/journal.ts'
 import { applyCommand, type JobRecord, openRecords } from '../../apply/record.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
@@ -9,7 +8,7 @@ import { recipientsOf } from '../../connection/shell/recipients.ts'
 import type { ApiClient } from '../../http/client.ts'
 import { workingDirOf } from '../../submit/describe.ts'
 import type { Submission } from '../../submit/job/submission.ts'
-import { type Audience, covers, isInPrivateNetwork } from '../../submit/shell/consent.ts'
+import { type Audience, covers, reachesStrangers } from '../../submit/shell/consent.ts'
 
 export async function withUnapplied(
   submission: Submission,
@@ -39,8 +38,4 @@ function problemOf(record: JobRecord, audience: Audience, dataDir: string): stri
   if (reachesStrangers(earlier) && !reachesStrangers(audience)) return 'they may come from a stranger'
   if (new Journal(dataDir, record.job).changes.length === 0) return undefined
   return `only a part of them is in the project (see \`${applyCommand(record)}\`)`
-}
-
-function reachesStrangers(audience: Audience): boolean {
-  return audience.names.includes(ANYONE) && !isInPrivateNetwork(audience)
 }

@@ -23,6 +23,7 @@ import {
 } from '../../terminal/output.ts'
 import { canAsk, isInteractive } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
+import { DEFAULT_WAIT_MS, isSurelyHarmless, queuesByDefault } from './queueing.ts'
 import { offerGpu } from './gpu-offer.ts'
 import { withUnapplied } from '../apply/unapplied.ts'
 import { printDryRun } from './dry-run.ts'
@@ -60,7 +61,6 @@ import { maySpanNodes } from '../../../../protocol/fit/total.ts'
 
 /** After Ctrl+C during a submission, wait this long for the job's ID, since the node may already have accepted it. */
 const ID_TIMEOUT_MS = 500
-const DEFAULT_WAIT_MS = 24 * 3_600_000
 const NOT_QUEUED_NOTE = 'without --wait TIME, the job is not queued: it fails if all providers are busy'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -275,6 +275,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     needs,
     ...(pending && { pending }),
     ownsJob: true,
+    isSurelyHarmless: async () => await isSurelyHarmless({ client, node }, env, { job, only: submission.only }),
     interrupt: options.follow === undefined ? interrupt : undefined,
     endInput: () => feed?.[Symbol.dispose]()
   }
@@ -283,11 +284,6 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     isRawLog: isPiped || options.isRawLog === true,
     stderr: programErr
   })
-}
-
-/** In a lab, a person expects a queue, as with Slurm. A script would rather fail than hang. */
-async function queuesByDefault(client: ApiClient, terminal: Output): Promise<boolean> {
-  return isInteractive(terminal) && (await responseJson(client.status.$get())).networkMark !== undefined
 }
 
 /**

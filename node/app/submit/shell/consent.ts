@@ -71,6 +71,10 @@ export function isInPrivateNetwork({ network }: Audience): boolean {
   return network.includes('@')
 }
 
+export function reachesStrangers(audience: Audience): boolean {
+  return audience.names.includes(ANYONE) && !isInPrivateNetwork(audience)
+}
+
 /** @param everyone the word for an audience without limits */
 export function audienceText(audiences: readonly Audience[], everyone: string = ANYONE): string {
   const names = new Set(audiences.flatMap((audience) => audience.names))

@@ -46,13 +46,13 @@ test('a yes counts for the plan that was shown, and a dearer one that has replac
   t.deepEqual(await answersOf(true, 100, 9_000, 90), { asked: [1], sent: [{ attempt: 3, accept: true }] })
 })
 
-test('who agrees while a pool starts is not asked again when it is ready', async (t) => {
+test('who agrees while the providers are busy is not asked again when one of them calls', async (t) => {
   for (const reply of [true, false]) {
     const questions: string[] = []
     const view = {
       phase: 'waiting',
       attempt: 1,
-      waiting: { busy: 1, calls: 1, why: '', pools: [{ starting: 1 }] }
+      waiting: { busy: 1, calls: 1, why: '' }
     } as JobView
     const planned = { ...view, phase: 'planned', attempt: 2 } as JobView
     const $post = async () => Response.json(planned)

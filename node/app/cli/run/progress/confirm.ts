@@ -9,12 +9,17 @@ import { backgroundError } from '../../../command/errors.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
-import { detachedPrices } from '../../../job-text/price-notes.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 import type { AcceptedProviders } from './accepted-providers.ts'
 import { isFree, isHarmless } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
+
+/**
+ * Asked before the wait, because a provider reserves its units for a queued requester for only 2 s, too short for a
+ * prompt.
+ */
+const START_WHEN_FREE_PROMPT = 'Start the job when providers are available, without asking again?'
 
 /** Asked in advance, because a pool has no bids to show until its providers are running. */
 const START_ON_POOL_PROMPT = 'Start the job when the pool is ready, without confirming its plan?'
@@ -30,6 +35,8 @@ export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) =>
 export interface ConfirmingCommand {
   /** False while the command is in the background, where only a plan that needs no question is accepted. */
   mayAsk?: () => boolean
+  /** Whether no plan can cost anything or have a stranger, so that a job that has to wait needs no question. */
+  isSurelyHarmless?: (() => Promise<boolean>) | undefined
   /** Whether it submitted the job. */
   ownsJob?: boolean | undefined
   acceptedProviders?: Pick<AcceptedProviders, 'among' | 'add'> | undefined
@@ -41,7 +48,12 @@ export function createConfirmer(
   sink: Sink,
   job: string,
   ask = askYesNo,
-  { mayAsk = (): boolean => true, ownsJob = false, acceptedProviders }: ConfirmingCommand = {}
+  {
+    mayAsk = (): boolean => true,
+    ownsJob = false,
+    acceptedProviders,
+    isSurelyHarmless = async (): Promise<boolean> => false
+  }: ConfirmingCommand = {}
 ): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
@@ -51,7 +63,14 @@ export function createConfirmer(
   let isAutoConfirmed = false
   let hasStarted = false
   const param = { job }
+  const acceptInAdvance = async (): Promise<void> => {
+    mayStart = true
+    // The node refuses this if the job has ended meanwhile.
+    isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
+  }
   const askInAdvance = async (question: string, signal: AbortSignal, isConsent: boolean): Promise<void> => {
+    if (question !== START_ON_POOL_PROMPT && (await isSurelyHarmless())) return await acceptInAdvance()
+    if (!mayAsk()) return
     // Nobody may be there to answer, so the question gives way to the plan, which may need none.
     const over = new AbortController()
     const asking = AbortSignal.any([signal, over.signal])
@@ -63,8 +82,7 @@ export function createConfirmer(
     if (over.signal.aborted) return
     over.abort()
     mayStart = answer
-    // The node refuses this if the job has ended meanwhile.
-    if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
+    if (mayStart) await acceptInAdvance()
   }
   const askAboutPlan = async (plan: readonly PlanRow[], signal: AbortSignal): Promise<boolean> => {
     if (mayAsk()) {
@@ -87,12 +105,12 @@ export function createConfirmer(
       return
     }
     if (event.event === 'job:submitted') {
-      if (view.waitsFor !== undefined && mayAsk()) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
+      if (view.waitsFor !== undefined) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
       return
     }
     if (event.event === 'job:waiting') {
-      if (view.waiting === undefined || !isPoolStarting(view.waiting) || mayStart !== undefined || !mayAsk()) return
-      await askInAdvance(START_ON_POOL_PROMPT, signal, false)
+      if (view.waiting === undefined || mayStart !== undefined) return
+      await askInAdvance(isPoolStarting(view.waiting) ? START_ON_POOL_PROMPT : START_WHEN_FREE_PROMPT, signal, false)
       if (mayStart === false && !signal.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
@@ -126,16 +144,6 @@ export function createConfirmer(
       sink.line(BIDS_EXPIRED_TEXT)
     }
   }
-}
-
-/** A queued job that the user leaves starts as a detached one does, unless it may cost something. Never rejects. */
-export async function leaveQueued(client: ApiClient, sink: Sink, job: string): Promise<void> {
-  const param = { job }
-  const view = await responseJson(client.jobs[':job'].$get({ param })).catch(() => undefined)
-  if (view?.needsConfirmation !== true || view.waiting === undefined) return
-  const { lines } = await detachedPrices(client, job)
-  if (lines.length > 0) return sink.line(`the job starts only once its plan is confirmed: swarm job wait ${job}`)
-  await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL }).catch(() => {})
 }
 
 async function untilPlanned(client: ApiClient, job: string, signal: AbortSignal): Promise<void> {

@@ -10,7 +10,7 @@ import { type Interrupt, INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/
 import { printJson, type Sink } from '../../../terminal/output.ts'
 import { AcceptedProviders } from './accepted-providers.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
-import { askYesNo, createConfirmer, leaveQueued } from './confirm.ts'
+import { askYesNo, type ConfirmingCommand, createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
@@ -24,7 +24,10 @@ import { StopQuestion } from './stop-question.ts'
 import { CostMeter } from './cost-meter.ts'
 import { canAsk, isAsking } from '../../../terminal/question.ts'
 
-export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socket' | 'terminal'> {
+export interface WatchOptions
+  extends EndOptions,
+    Pick<BreakpointOptions, 'socket' | 'terminal'>,
+    Pick<ConfirmingCommand, 'isSurelyHarmless'> {
   /** Events from this time on are shown; 0 for all. */
   sinceAt: number
   /** Whether to prompt for confirmation before the plan is committed. */
@@ -59,6 +62,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const confirm = createConfirmer(client, output.err, job, askYesNo, {
     mayAsk: () => canAsk(output),
     ownsJob: options.ownsJob,
+    isSurelyHarmless: options.isSurelyHarmless,
     acceptedProviders: options.dataDir === undefined ? undefined : new AcceptedProviders(client, options.dataDir)
   })
   const showPlan = output.err.isTerminal || options.asks
@@ -155,7 +159,6 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     output.err.line()
     if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
-    if (options.asks) await leaveQueued(client, output.err, job)
     printJobDetached(output.err, job)
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
