@@ -4081,8 +4081,6 @@ export interface Operations {
               project: string
               workingDir: string
               isInPlace: boolean
-              /** the jobs whose files it has got in the same way */
-              continues: Array<string>
               /** why this job must not get its files */
               refusal?: string | undefined
             }>
