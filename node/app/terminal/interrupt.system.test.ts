@@ -86,3 +86,16 @@ for (const [keys, answer] of Object.entries({ d: 'd', 'a Ctrl+C at once, and the
     t.true(stdout.includes(QUESTION))
     t.false(node.calls.some(([name]) => name === 'stop'))
   })
+
+test('the question outlives the reader of a pipe, which Ctrl+C ends', async (t) => {
+  const place = makePlace(t)
+  const node = await serveDouble(t, place.dataDir)
+  const printing = setInterval(() => node.appendLog('step\n'), 50)
+  t.teardown(() => clearInterval(printing))
+  node.onSubmit = () => node.change({ phase: 'running', startedAt: Date.now() })
+  const within = [...inTerminal([['step\r', '\x03']]), 'bash', '-c', 'trap : INT; "$@" | cat; exit $PIPESTATUS', 'bash']
+  const args = ['run', '--yes', '--', 'python', 'train.py']
+  const { code, stdout } = await start(args, { cwd: place.workDir, env: place.env, within }).ended
+  t.is(code, 130, stdout)
+  t.true(stdout.includes(QUESTION))
+})

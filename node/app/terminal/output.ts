@@ -100,6 +100,11 @@ export function exitOnClosedPipe(isDaemon: boolean): void {
   }
 }
 
+/** Ctrl+C also ends the `tee` behind a pipe, while the command still has a question to ask. */
+export function outliveClosedStdout(): void {
+  process.stdout.removeAllListeners('error').on('error', () => {})
+}
+
 /** Prints a result as one JSON object, indented if stdout is a terminal. */
 export function printJson({ out }: Output, value: unknown): void {
   out.line(JSON.stringify(value, null, out.isTerminal ? 2 : 0))

@@ -3,7 +3,7 @@ import type { Steps } from '../../../format/steps.ts'
 import { plain } from '../../../format/text.ts'
 import { type ApiClient, responseJson } from '../../../http/client.ts'
 import type { Interrupt } from '../../../terminal/interrupt.ts'
-import { type Sink, warn } from '../../../terminal/output.ts'
+import { outliveClosedStdout, type Sink, warn } from '../../../terminal/output.ts'
 import { listenForKeys } from '../../../terminal/question.ts'
 
 /** People press the key twice when a program does not react at once. */
@@ -49,6 +49,7 @@ export class StopQuestion implements Disposable {
   #ask(): void {
     const { err, steps, onAsk } = this.#options
     onAsk()
+    outliveClosedStdout()
     steps.clear()
     err.line()
     err.line(err.colors.bold(QUESTION))
