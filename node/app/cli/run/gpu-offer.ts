@@ -29,7 +29,7 @@ export async function offerGpu(
   const file = gpuAnswerFile(dataDir, projectRoot(await realPathOf(resolve(workingDirOf(job))), env))
   const remembered = readJsonSync<boolean>(file)
   if (remembered === true) terminal.err.line('adding --gpus 1, as you chose for this project; --gpus 0 runs on CPUs')
-  if (remembered !== undefined) return remembered === true
+  if (remembered !== undefined) return remembered
   const mayAsk = canAsk(terminal) && flags.yes !== true && flags.dryRun !== true
   const answer = mayAsk
     ? await askConsent(terminal.err, QUESTION, YES_NO, true, AbortSignal.timeout(SILENCE_MS))

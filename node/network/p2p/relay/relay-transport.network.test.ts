@@ -37,7 +37,7 @@ test.serial('a reservation does not count if its connection closes right after t
     connection.newStream = async (...request) => {
       const stream = await newStream(...request)
       if (stream.protocol !== HOP_PROTOCOL) return stream
-      Object.defineProperty(stream, 'status', { get: () => 'open', set: () => undefined })
+      Object.defineProperty(stream, 'status', { get: () => 'open', set: () => {} })
       stream.close = async () => {
         connection.abort(new Error('the relay has gone'))
         await until(() => !node.getConnections().includes(connection), 'the connection has closed')
