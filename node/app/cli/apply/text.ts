@@ -59,7 +59,8 @@ const VERBS = {
   remove: 'removed'
 }
 
-type Outcome = Pick<Undone, 'path' | 'reason' | 'error'> & { action: string; questions?: readonly Question[] }
+type Outcome = Pick<Undone, 'path' | 'reason' | 'error'> &
+  Partial<Pick<Decision, 'questions' | 'type' | 'origin'>> & { action: string }
 
 function shownPath(path: string, { project, home }: JobRecord): string {
   const short = isWithin(path, project) && isWithin(process.cwd(), project) ? relative('.', path) || '.' : path
@@ -103,8 +104,10 @@ export function printChanges(out: Sink, files: readonly Outcome[], record: JobRe
 
 /** One line for each action that was done, such as `added 2 files: a, b`. */
 export function printDone(err: Sink, files: readonly Outcome[], record: JobRecord): void {
+  // The files in a moved directory stand for it.
+  const shown = files.filter(({ type, origin }) => type !== 'folder' || origin === undefined)
   for (const [action, verb] of Object.entries(VERBS)) {
-    const paths = files.flatMap((file) => (file.action === action ? file.path : []))
+    const paths = shown.flatMap((file) => (file.action === action ? file.path : []))
     if (paths.length > 0) err.line(`${verb} ${count(paths.length, 'file')}: ${listOf(paths, record)}`)
   }
 }
