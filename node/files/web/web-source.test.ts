@@ -32,21 +32,24 @@ function isChunk(bytes: Uint8Array | undefined, index: number): boolean {
   return FILE.subarray(index * CHUNK_BYTES, (index + 1) * CHUNK_BYTES).equals(bytes!)
 }
 
-test('a provider downloads a file once from a server that ignores Range, and again if that breaks off', async (t) => {
-  for (const breaks of [0, 1]) {
-    const { source, spoolDir, requests } = await opened(t, (response, count) => {
-      if (count > breaks) response.end(FILE)
-      else response.write(FILE.subarray(0, 1.5 * CHUNK_BYTES), () => response.destroy())
-    })
-    const blob = await (await cacheOf(t)).hold(LIST, 'me')
-    await fetchBlob({ manifest: LIST, into: blob, sources: [source] }).done
-    t.true(readFileSync(blob.filePath(0)).equals(FILE))
-    t.is(requests(), 1 + breaks)
-    t.deepEqual(readdirSync(spoolDir), [])
+// These tests are serial, because other tests can block this thread for longer than the timeouts.
+test.serial(
+  'a provider downloads a file once from a server that ignores Range, and again if that breaks off',
+  async (t) => {
+    for (const breaks of [0, 1]) {
+      const { source, spoolDir, requests } = await opened(t, (response, count) => {
+        if (count > breaks) response.end(FILE)
+        else response.write(FILE.subarray(0, 1.5 * CHUNK_BYTES), () => response.destroy())
+      })
+      const blob = await (await cacheOf(t)).hold(LIST, 'me')
+      await fetchBlob({ manifest: LIST, into: blob, sources: [source] }).done
+      t.true(readFileSync(blob.filePath(0)).equals(FILE))
+      t.is(requests(), 1 + breaks)
+      t.deepEqual(readdirSync(spoolDir), [])
+    }
   }
-})
+)
 
-// Tests of `RemoteDataset` are serial, because other tests can block this thread for longer than its timeout.
 test.serial('a requester passes on chunks in any order to several providers from one download', async (t) => {
   const { source, requests } = await opened(t, (response) => response.end(FILE))
   const set = new RemoteDataset(LIST, source)
