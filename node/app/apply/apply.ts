@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
-import { addApprovals, addWritten, ledgerStamp, readWritten } from './ledger.ts'
+import { addApprovals, addWritten, ledgerStamp, readWritten, restoreWritten } from './ledger.ts'
 import { type Decision, isWrite, planApply, withWholeMoves } from './plan.ts'
 import { type JobRecord, markSettled, rootOf } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
@@ -31,7 +31,7 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
     if (plan.every(({ action }) => action === 'keep')) return plan
     if (options.doubts.includes('incomplete')) await journal.noteIncomplete(options.folders)
     const files = await writePlan(plan, journal, signal)
-    await addWritten(dataDir, record, files)
+    await addWritten(dataDir, record, files, journal)
     if (!options.doubts.includes('stranger'))
       await addApprovals(dataDir, record, files.filter(isWrite), options.providers)
     return files
@@ -62,7 +62,12 @@ export async function undoResult(
   { dataDir, record, onWait }: Pick<ApplyOptions, 'dataDir' | 'record' | 'onWait'>,
   isDryRun: boolean
 ): Promise<Undone[]> {
-  const files = await withJournal({ dataDir, job: record.job, onWait }, (journal) => undoChanges(journal, isDryRun))
+  const files = await withJournal({ dataDir, job: record.job, onWait }, async (journal) => {
+    const undone = await undoChanges(journal, isDryRun)
+    const restored = new Set(undone.flatMap(({ path, action }) => (action === 'restore' ? path : [])))
+    if (!isDryRun) await restoreWritten(dataDir, record, restored, journal)
+    return undone
+  })
   if (!isDryRun) await markSettled(dataDir, record)
   return files
 }

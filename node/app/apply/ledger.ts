@@ -5,7 +5,8 @@ import * as z from 'zod'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { stampOf, statOf } from '../../files/tree/disk.ts'
-import { type Approval, approvalsOf, type Decision, type Question } from './plan.ts'
+import type { Journal } from './journal.ts'
+import { type Approval, approvalsOf, type Decision, isWrite, type Question } from './plan.ts'
 import { gpuAnswerFile, type JobRecord, openRecords, projectPath, recordsFolder, rootOf } from './record.ts'
 
 const WriterSchema = z.object({
@@ -57,8 +58,19 @@ export function writersOf({ job, appliedAt, isAppend, others = [] }: Written): W
 }
 
 /** The caller holds the lock of `withJournal`. */
-export async function addWritten(dataDir: string, record: JobRecord, files: readonly Decision[]): Promise<void> {
+export async function addWritten(
+  dataDir: string,
+  record: JobRecord,
+  files: readonly Decision[],
+  journal: Journal
+): Promise<void> {
   const ledger = readLedger(dataDir, rootOf(record))
+  const replaced = files.filter(isWrite).flatMap(({ path, local }): Array<[string, Written]> => {
+    const known = ledger.get(path)
+    return known !== undefined && known.job !== record.job && known.version === local?.version ? [[path, known]] : []
+  })
+  if (replaced.length > 0)
+    await replaceFile(replacedFile(journal), JSON.stringify([...new Map([...readReplaced(journal), ...replaced])]))
   const open = new Set(openRecords(dataDir, rootOf(record)).map(({ job }) => job))
   const appliedAt = Date.now()
   for (const file of files) {
@@ -69,6 +81,28 @@ export async function addWritten(dataDir: string, record: JobRecord, files: read
   const isNeeded = ([path, entry]: [string, Written]): boolean =>
     entry.appliedAt === appliedAt || (entry.version === '' ? open.has(entry.job) : statOf(path) !== undefined)
   await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify([...ledger].filter(isNeeded)))
+}
+
+/** The files that an undo has brought back are again those of the jobs that wrote them. The caller holds the lock. */
+export async function restoreWritten(
+  dataDir: string,
+  record: JobRecord,
+  paths: ReadonlySet<string>,
+  journal: Journal
+): Promise<void> {
+  const restored = readReplaced(journal).filter(([path]) => paths.has(path))
+  if (restored.length === 0) return
+  const ledger = new Map([...readLedger(dataDir, rootOf(record)), ...restored])
+  await replaceFile(projectPath(dataDir, 'written', rootOf(record)), JSON.stringify([...ledger]))
+}
+
+/** It has the ledger's entries for the files that the job has changed. */
+function replacedFile({ folder }: Journal): string {
+  return join(folder, 'replaced.json')
+}
+
+function readReplaced(journal: Journal): Array<[string, Written]> {
+  return FilesSchema.safeParse(readJsonSync(replacedFile(journal))).data ?? []
 }
 
 function entryFor(

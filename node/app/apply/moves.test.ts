@@ -6,6 +6,7 @@ import test from 'ava'
 import { type Job, Machine, readTree, type Tree } from './_machine.ts'
 import { isComplete } from './apply.ts'
 import { LARGE_BYTES } from './large-files.ts'
+import { readWritten } from './ledger.ts'
 import { modeAfter } from './modes.ts'
 import type { Decision } from './plan.ts'
 
@@ -194,4 +195,18 @@ test('hidden files of the home leave the result complete, also if the members di
   using machine = new Machine()
   const job = await machine.run([{ 'swarm-home/.config/id': '1' }, { 'swarm-home/.config/id': '2' }])
   t.true(isComplete(await job.apply(), job.record, true))
+})
+
+test("what several undos bring back is still an earlier job's file", async (t) => {
+  using machine = new Machine()
+  const first = await machine.run([{ model: '1', 'step-1': '' }])
+  await first.apply()
+  const jobs = []
+  for (const result of [{ model: '2', ...deleting('step-1') }, { model: '3' }]) {
+    jobs.unshift(await machine.run([result]))
+    await jobs[0].apply()
+  }
+  for (const job of jobs) await job.undo()
+  const written = readWritten(machine.dataDir, machine.project)
+  for (const name of ['model', 'step-1']) t.is(written.get(join(machine.project, name))?.job, first.record.job)
 })

@@ -34,7 +34,7 @@ export class Overlaps {
   #unseenWriters(path: string, local: ReadonlyMap<string, Local>): Writer[] {
     const entry = this.#ledger.get(path)
     const { version = '', isChanged = false } = local.get(path) ?? {}
-    // After an undo, the ledger still names the job that was undone.
+    // After an interrupted undo, the ledger still names the job that was undone.
     if (entry === undefined || !(entry.version === version || (entry.earlier === version && isChanged))) return []
     const { job, submittedAt, settledAt = Infinity, continues = [] } = this.#record
     return writersOf(entry).filter(
