@@ -48,7 +48,8 @@ export async function findMissing(
   const found = await Promise.all(finders.map((find) => find(project)))
   const missing = found.flat().filter((item) => !isDecided(item))
   // A path above the working directory needs the repository, which must not be sent without being named.
-  const needsRepository = fields.repository !== true && missing.some((item) => item.fields.repository === true)
+  const needsRepository =
+    fields.repository !== true && missing.some((item) => item.kind !== 'repository' && item.fields.repository === true)
   if (needsRepository)
     for (const item of missing) if (item.kind === 'repository' && !isGitHistory(item)) item.isUnasked = false
   if (needsRepository && !missing.some(({ kind }) => kind === 'repository'))

@@ -10,6 +10,7 @@ import { projectRoot } from '../../../files/archive/upload-root.ts'
 import { digestOfCode, readsPieceNumber } from '../../../workloads/base/reruns/code.ts'
 import { readRepository } from '../repository.ts'
 import { readSubmission } from '../job/submission.ts'
+import { findMissing } from './find.ts'
 import { missingRepository } from './repository.ts'
 import { Upload } from '../../remote/upload.ts'
 import { listCode } from '../../../files/project/listing.ts'
@@ -122,9 +123,10 @@ for (const [what, files, command, isAsked] of [
 ] as const)
   test(`git is ${isAsked ? '' : 'not '}offered for ${what}`, async (t) => {
     const root = project(t, files)
-    const missing = await missingRepository({ dir: root, root, fields: {}, command: ['sh', '-c', command], env: {} })
+    const job = { fields: { workingDir: root }, command: ['sh', '-c', command] }
+    const finding = await findMissing(job, {}, [missingRepository])
     t.deepEqual(
-      missing.map(({ isUnasked }) => !isUnasked),
+      finding?.missing.map(({ isUnasked }) => !isUnasked),
       [isAsked, isAsked]
     )
   })
