@@ -236,6 +236,7 @@ test(`${NEEDS} a script is refused while a finished job's files wait for a yes`,
   await untilEnded('tuner', 1)
   t.regex((await submit('true')).stderr, /would start without files that tuner/)
   t.like(await swarm('job', 'apply', 'tuner', '--undo'), { code: 0 })
+  t.like(await swarm('job', 'wait', 'tuner'), { code: 125 })
   t.like(await submit('true'), { code: 0 })
 })
 

@@ -4,7 +4,7 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
 import { addApprovals, addWritten, ledgerStamp, readWritten, restoreWritten } from './ledger.ts'
 import { type Decision, isWrite, planApply, withWholeMoves } from './plan.ts'
-import { type JobRecord, markSettled, rootOf } from './record.ts'
+import { type JobRecord, markApplied, rootOf } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone } from './undo.ts'
 import { writePlan } from './writer.ts'
@@ -68,7 +68,7 @@ export async function undoResult(
     if (!isDryRun) await restoreWritten(dataDir, record, restored, journal)
     return undone
   })
-  if (!isDryRun) await markSettled(dataDir, record)
+  if (!isDryRun) await markApplied(dataDir, record, false)
   return files
 }
 

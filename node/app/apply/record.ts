@@ -50,7 +50,7 @@ const RecordSchema = z.object({
   pending: z.object({ isYes: z.boolean(), isStrict: z.boolean() }).optional(),
   /** When the result was last applied, undone or left apart. */
   settledAt: z.number().optional(),
-  /** Set if a strict job's result was settled without all of its changes. */
+  /** Whether the project lacks changes of a settled result. Undefined if that is no failure of the job. */
   isPartial: z.boolean().optional(),
   /** The host of `--on`, or empty. */
   host: z.string()
@@ -84,6 +84,12 @@ export async function writeRecord(dataDir: string, record: JobRecord): Promise<v
 
 export async function markSettled(dataDir: string, record: JobRecord): Promise<void> {
   await saveRecord(dataDir, { ...record, pending: undefined, settledAt: Date.now() })
+}
+
+/** After an apply or an undo. `swarm job wait` then fails for a strict job whose changes are not all in the project. */
+export async function markApplied(dataDir: string, record: JobRecord, isComplete: boolean): Promise<void> {
+  const isStrict = record.pending?.isStrict ?? record.isPartial !== undefined
+  await markSettled(dataDir, { ...record, isPartial: isStrict ? !isComplete : undefined })
 }
 
 async function saveRecord(dataDir: string, record: JobRecord): Promise<void> {

@@ -11,7 +11,7 @@ import { hasSwitchedBranch } from '../../apply/branch.ts'
 import { noteUnresumable } from '../../apply/incomplete.ts'
 import { statOf } from '../../../files/tree/disk.ts'
 import { type Decision, isWrite, type KeepReason, planApply, type Question } from '../../apply/plan.ts'
-import { applyCommand, type JobRecord, markSettled, readRecord } from '../../apply/record.ts'
+import { applyCommand, type JobRecord, markApplied, readRecord } from '../../apply/record.ts'
 import { survey } from '../../apply/survey.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -91,7 +91,7 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
   if (record.continues !== undefined) await addInherited(request.dataDir, record, sentSizes(result, record))
   const isWhole = !found.doubts.includes('incomplete') || isWholeAfterCrash(result, view)
   if (!request.isRequested && (await staysApart(request, found))) {
-    await settle(request, false)
+    await markApplied(request.dataDir, record, false)
     printApart((request.terminal ?? output).err, record)
     return { result, complete: false, files: [], deleted: [], apart: { reason: 'branch' } }
   }
@@ -112,7 +112,8 @@ export async function applyAndReport(request: ApplyRequest): Promise<Applied & P
     isWithin(path, record.project) && (PASSING.includes(reason) || (reason === 'unconfirmed' && answer === undefined))
   const isWanted = ({ path }: Decision): boolean => answer !== 'project' || isWithin(path, record.project)
   const complete = isWhole && isComplete(files.filter(isWanted), record, request.isRequested)
-  if (!isDryRun && !(record.pending?.isStrict === true && files.some(isDue))) await settle(request, complete)
+  if (!isDryRun && !(record.pending?.isStrict === true && files.some(isDue)))
+    await markApplied(request.dataDir, record, complete)
   return {
     result,
     complete,
@@ -133,10 +134,6 @@ async function staysApart(request: ApplyRequest, found: Omit<LocalResult, 'resul
   if (!(await hasSwitchedBranch(request.dataDir, request.record))) return false
   const plan = await decisionsOf({ ...request, isDryRun: true }, found, async () => false)
   return plan.some((file) => isWrite(file) || isMissed(file, request.record))
-}
-
-async function settle({ dataDir, record }: ApplyRequest, isComplete: boolean): Promise<void> {
-  await markSettled(dataDir, { ...record, isPartial: !isComplete && (record.pending?.isStrict ?? record.isPartial) })
 }
 
 async function decisionsOf(

@@ -59,7 +59,7 @@ export function pendingResult(context: Context, record: JobRecord | undefined): 
 
 function reportPartial({ output, terminal = output }: Context, record: JobRecord): ApplyReport {
   const command = `${applyCommand(record)} --dry-run`
-  warn(terminal.err, `this result was not applied as a whole; see what differs now: ${command}`)
+  warn(terminal.err, `this result was undone, or not applied as a whole; see what differs now: ${command}`)
   return { complete: false, files: [], deleted: [] }
 }
 
