@@ -252,7 +252,7 @@ test(`${NEEDS} the jobs of a sweep start alike, the later one's files win, and n
   t.like(await swarm('job', 'wait', 'sweep-fast'), { code: 0 })
   const next = await submit('true')
   t.is(next.code, 0)
-  t.regex(next.stderr, /overlapped with this job, and also wrote:.*train\.log/)
+  t.regex(next.stderr, /overlapped with this job, and also changed:.*train\.log/)
   t.is(read('train.log'), 'step 1 fast\n')
   t.like(await swarm('job', 'wait', 'sweep-slow'), { code: 125 })
   t.like(await swarm('job', 'apply', 'sweep-slow'), { code: 125 })

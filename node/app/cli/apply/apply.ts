@@ -185,15 +185,13 @@ async function answerFor(request: ApplyRequest, files: readonly Decision[]): Pro
 
 function printApplied(request: ApplyRequest, files: readonly Decision[]): void {
   const { dataDir, record, output, terminal = output } = request
-  const command = applyCommand(record)
   printDone(output.err, files, record)
   if (files.some((file) => isWrite(file) && file.action !== 'add'))
-    output.err.line(output.err.colors.dim(`undo: ${command} --undo`))
+    output.err.line(output.err.colors.dim(`undo: ${applyCommand(record)} --undo`))
   if (!request.isRequested) printOverlaps(terminal.err, files, record, (job) => readRecord(dataDir, job))
   for (const [job, paths] of remainingOfRivals(dataDir, record, files)) printRemaining(terminal.err, job, paths, record)
   printKept(terminal.err, 'not applied', files, record)
-  const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
-  if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)
+  printWhereKept(terminal.err, files, record)
   printWhereCommits(terminal.err, files, record)
   if (!record.isInPlace && files.some(isWrite))
     output.err.line('the job ran in /work, so absolute paths in its files may not lead here')

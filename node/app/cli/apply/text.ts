@@ -130,9 +130,18 @@ export function printWhereCommits(err: Sink, files: readonly Decision[], { proje
   err.line(`${err.colors.dim('→')} the job's commits and refs are in ${plain(shortPath(folder))}`)
 }
 
-export function printWhereKept(err: Sink, { output }: JobRecord, command: string, isUnconfirmed: boolean): void {
-  const advice = isUnconfirmed ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\`` : ''
-  err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(output))}${advice}`)
+export function printWhereKept(err: Sink, files: readonly Decision[], record: JobRecord): void {
+  if (files.every(({ action }) => action !== 'keep')) return
+  const command = applyCommand(record)
+  const has = (wanted: KeepReason): boolean => files.some(({ reason }) => reason === wanted)
+  const advice = has('unconfirmed')
+    ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\``
+    : ''
+  err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(record.output))}${advice}`)
+  if (has('occupied'))
+    err.line(
+      `${err.colors.dim('→')} move the files that the job did not get out of those directories, and run: ${command}`
+    )
 }
 
 /** Names the files that an overlapping job wrote too, and where each job's version is. */
@@ -149,9 +158,12 @@ export function printOverlaps(
     const other = recordOf(job)
     const places = [record, other].flatMap((each) => (each === undefined ? [] : plain(shortPath(each.output))))
     const isEarlier = (other?.submittedAt ?? 0) <= record.submittedAt
-    err.line(`${err.colors.yellow(`${job} overlapped with this job, and also wrote:`)} ${listOf(paths, record)}`)
+    err.line(`${err.colors.yellow(`${job} overlapped with this job, and also changed:`)} ${listOf(paths, record)}`)
     const outcome = `the project has the version of ${isEarlier ? 'this job' : job}, which was submitted later`
     err.line(`${err.colors.dim('→')} ${outcome}; both are in ${places.join(' and ')}`)
+    err.line(
+      `${err.colors.dim('→')} to choose the other version: ${applyCommand({ ...record, ...(isEarlier && { job }) })}`
+    )
   }
 }
 

@@ -87,6 +87,8 @@ async function undo({ flags, output }: Invocation<ApplyFlags>, dataDir: string, 
   printDone(err, files, record)
   printKept(err, 'not undone', files, record)
   if (!complete)
-    err.line(`${err.colors.dim('→')} undo later jobs first, or move your version away, and repeat this command`)
+    err.line(
+      `${err.colors.dim('→')} first undo what was applied later, or move your version away, and repeat this command`
+    )
   return exitCode
 }
