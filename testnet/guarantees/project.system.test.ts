@@ -225,6 +225,7 @@ test(`${NEEDS} beside a busy provider, a dry run answers at once, and a job in a
     ])
   )
   t.is(left.code, 130, left.stdout)
+  t.regex(left.stdout, /without the files of unfinished jobs: holder/)
   await swarm('cancel', 'holder')
   t.like(await swarm('job', 'wait', 'behind'), { code: 0 })
 })

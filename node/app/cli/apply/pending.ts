@@ -154,14 +154,18 @@ async function applyEnded(
   if (mayName && pending.every((record) => record.host === '' && !hasResultHere(record))) return
   await using cleanup = new AsyncDisposableStack()
   const connect = async (host: string): Promise<ApiClient> => await clientFor(host, invocation, node, cleanup)
-  const { ended, isAnyRunning } = await endedJobs(pending, connect, { node, terminal, stopsEarly: mayName })
-  const isAwaited = ({ record: { job, name } }: Ended): boolean =>
+  const { ended, running, isAnyRunning } = await endedJobs(pending, connect, { node, terminal, stopsEarly: mayName })
+  const isAwaited = ({ job, name }: JobRecord): boolean =>
     [flags.after].flat().some((word) => word === job || (word && word === name))
   if (flags.dryRun === true || (mayName && isAnyRunning))
     return nameEnded(
-      ended.filter((job) => !isAwaited(job)),
+      ended.filter(({ record }) => !isAwaited(record)),
       terminal
     )
+  // A job that was left with Ctrl+C is easily taken for stopped.
+  const unseen = running.filter((record) => !isAwaited(record)).map(labelOf)
+  if (unseen.length > 0 && output.err.isTerminal)
+    output.err.line(`this starts without the files of unfinished jobs: ${someNames(unseen, MAX_NAMED_JOBS)}`)
   using interrupt = listenForInterrupt()
   for (const { client, record, view } of ended) {
     const isPending = (): boolean => readRecord(node.dataDir, record.job)?.pending !== undefined
@@ -194,27 +198,30 @@ async function endedJobs(
   pending: readonly JobRecord[],
   connect: (host: string) => Promise<ApiClient>,
   { node, terminal, stopsEarly }: { node: NodeLocation; terminal: Output; stopsEarly: boolean }
-): Promise<{ ended: Ended[]; isAnyRunning: boolean }> {
+): Promise<{ ended: Ended[]; running: JobRecord[]; isAnyRunning: boolean }> {
   const ended: Ended[] = []
-  let isAnyRunning = false
+  const running: JobRecord[] = []
+  let isUnreachable = false
+  const isAnyRunning = (): boolean => isUnreachable || running.length > 0
   for (const [host, records] of Map.groupBy(pending, (record) => record.host))
     try {
       const client = await connect(host)
       // The newest job is the one that most likely still runs.
       const asked = stopsEarly ? [...records.slice(-1), ...records.slice(0, -1)] : records
       for (const [at, record] of asked.entries()) {
-        if (stopsEarly && isAnyRunning && at > MAX_NAMED_JOBS) break
+        if (stopsEarly && isAnyRunning() && at > MAX_NAMED_JOBS) break
         const view = await viewOf(client, record.job)
         if (view === undefined) await markSettled(node.dataDir, record)
         else if (view.phase === 'ended') ended.push({ client, record, view })
-        else isAnyRunning = true
+        else running.push(record)
       }
     } catch (error) {
-      isAnyRunning = true
+      isUnreachable = true
       const names = someNames(records.map(labelOf), MAX_NAMED_JOBS)
       warn(terminal.err, `this starts without the files of ${names}: ${plain((error as Error).message)}`)
     }
-  return { ended: ended.toSorted((a, b) => a.record.submittedAt - b.record.submittedAt), isAnyRunning }
+  ended.sort((a, b) => a.record.submittedAt - b.record.submittedAt)
+  return { ended, running, isAnyRunning: isAnyRunning() }
 }
 
 /** Undefined if the node has forgotten the job. */
