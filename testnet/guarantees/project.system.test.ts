@@ -264,10 +264,13 @@ test(`${NEEDS} the jobs of a sweep start alike, the later one's files win, and n
 
 test(`${NEEDS} the rows of overlapping jobs, and of the script that waits for them, all arrive`, async (t) => {
   t.timeout(TIMEOUT_MS)
-  const { inShell, read } = makeProject('rows')
+  const { swarm, submit, inShell, read } = makeProject('rows')
+  // Otherwise the second submission would apply the first job, if that has ended.
+  await submit('sleep 600', '--detach', '--name=overlapping')
   const { code, stderr } = await inShell(`set -e; exec 7>> rows; echo first >&7
 for n in 1 2; do swarm run "$@" --yes --detach --name=rows-$n -- 'echo job >> rows'; done
 echo meanwhile >&7; swarm job wait rows-1 & swarm job wait rows-2; wait $!; echo last >&7`)
+  await swarm('cancel', 'overlapping')
   t.is(code, 0, stderr)
   t.is(read('rows'), 'first\nmeanwhile\njob\njob\nlast\n')
 })
