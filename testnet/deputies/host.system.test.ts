@@ -56,7 +56,7 @@ test(`${NEEDS} a job finishes while the laptop is off, and the idle deputy then 
 test(`${NEEDS} work continues after the deputy and its host are killed, and runs once`, async (t) => {
   const { laptop, host } = lab
   await submit('gated', '--', GATED)
-  await submit('later', '--after=gated', '--', 'echo later > later.txt')
+  await submit('later', '--after=gated', '--', 'cp runs.txt later.txt')
   await lab.until('the job to run', async () => (await laptop.swarm('job', 'exec', 'gated', '--', 'true')).code === 0)
   await lab.stop(laptop)
   const [pid = 0] = lab.deputyPids()
@@ -75,6 +75,7 @@ test(`${NEEDS} work continues after the deputy and its host are killed, and runs
   await lab.start(laptop)
   await laptop.ok('job', 'exec', 'gated', '--', 'touch', '/tmp/go')
   await laptop.ok('job', 'wait', 'later')
+  t.is(String(read('later.txt')), 'begun\n')
   await laptop.ok('job', 'result', 'gated', '--output', 'gated')
   t.is(String(read('gated/gpu/runs.txt')), 'begun\n')
 })
