@@ -78,30 +78,37 @@ export function deletionOf(path: string, type: EntryType): Returned {
 
 /**
  * The directories that the job has moved or removed, and that have entries here which the result does not account for.
- * Also the removed directories above them, since a directory moves as a whole.
+ * Also the removed directories above them, since a directory moves as a whole. Each has the entries that are its own.
  */
 export function occupiedOf(
   returned: readonly Returned[],
   remade: ReadonlySet<string>,
   { record, baseline, origins }: { record: JobRecord; baseline: Baseline } & Pick<Facts, 'origins'>
-): Set<string> {
+): Map<string, string[]> {
   const deleted = new Set(returned.flatMap(({ path, from, type }) => (from === '' && type === 'folder' ? path : [])))
   const gone = new Set([
     ...deleted,
     ...[...remade].filter((path) => statOf(path)?.isDirectory() && !hasLinkAbove(path))
   ])
-  if (gone.size === 0) return gone
+  if (gone.size === 0) return new Map()
   const { files, folders } = pathsByType(returned)
   const moved = new Set(Array.from(origins.values(), ({ path }) => path))
-  const isUnknown = (path: string): boolean => {
+  const unknownAt = (path: string): string[] => {
     const info = statOf(path)
-    if (info === undefined || LITTER.includes(basename(path)) || gone.has(path)) return false
-    if (info.isDirectory()) return !(folders.has(path) || baseline.has(path)) || hasUnknown(path)
-    if (baseline.has(path)) return false
+    if (info === undefined || LITTER.includes(basename(path)) || gone.has(path)) return []
+    if (info.isDirectory()) return folders.has(path) || baseline.has(path) ? unknownIn(path) : [path]
+    if (baseline.has(path)) return []
     // The job may write its own version of an unsent file, but the old one would have moved with its directory.
-    return !files.has(path) || (info.ctimeMs <= record.submittedAt && parentsOf(path).some((each) => moved.has(each)))
+    const wouldHaveMoved = info.ctimeMs <= record.submittedAt && parentsOf(path).some((each) => moved.has(each))
+    return files.has(path) && !wouldHaveMoved ? [] : [path]
   }
-  const hasUnknown = (folder: string): boolean => namesIn(folder).some((name) => isUnknown(join(folder, name)))
-  const steps = [...gone].filter(hasUnknown).flatMap((path) => [...parentsOf(path), path])
-  return new Set(steps.filter((step) => gone.has(step)))
+  const unknownIn = (folder: string): string[] => namesIn(folder).flatMap((name) => unknownAt(join(folder, name)))
+  const occupied = new Map<string, string[]>()
+  for (const folder of gone) {
+    const unknown = unknownIn(folder)
+    if (unknown.length === 0) continue
+    occupied.set(folder, unknown)
+    for (const parent of parentsOf(folder)) if (gone.has(parent) && !occupied.has(parent)) occupied.set(parent, [])
+  }
+  return occupied
 }

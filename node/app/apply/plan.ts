@@ -103,8 +103,8 @@ export interface Facts extends Surroundings {
   approvals: readonly Approval[]
   /** The uploaded files that the user has deleted or renamed since, and that must not come back. */
   removed: ReadonlySet<string>
-  /** The directories that the job has moved or removed, but that hold something here which it did not get. */
-  occupied: ReadonlySet<string>
+  /** The directories that the job has moved or removed, with what they hold here that it did not get. */
+  occupied: ReadonlyMap<string, readonly string[]>
   /** The files that the job has deleted, but of which nobody knows whether they are what it got. */
   unrecorded: ReadonlySet<string>
   /** The files that unfinished work reads from this disk. */
@@ -151,6 +151,8 @@ export interface Decision extends Returned {
   rival?: string | undefined
   /** With `same`: whether it gets the time that it has in the result. */
   isTouched?: true
+  /** With the reason `occupied`: the entries of its directory that the job did not get. */
+  occupants?: readonly string[]
   /** With the reason `failed`: the system's error. */
   error?: string
   /** What the user must agree to before it is written. */
@@ -233,14 +235,17 @@ function decideEach(facts: Facts): Decision[] {
     byPath.get(path)?.some((other) => other.version !== version) === true ||
     ((type !== 'folder' || version === '') && parents.has(path)) ||
     parentsOf(path).some((parent) => byPath.get(parent)?.some((other) => other.type !== 'folder'))
-  const isOccupied = (path: string): boolean =>
-    facts.occupied.size > 0 && [...parentsOf(path), path].some((step) => facts.occupied.has(step))
+  const occupantsAt = (path: string): readonly string[] | undefined =>
+    facts.occupied.size === 0
+      ? undefined
+      : [...parentsOf(path), path].map((step) => facts.occupied.get(step)).findLast(Boolean)
 
   const decide = (file: Returned): Decision => {
     const { path } = file
     const local = facts.local.get(path)
     const known = { ...file, local, append: facts.appends.get(path), origin: originOf(file, facts), questions: [] }
-    if (isOccupied(path)) return { ...known, action: 'keep', reason: 'occupied' }
+    const occupants = occupantsAt(path)
+    if (occupants !== undefined) return { ...known, action: 'keep', reason: 'occupied', occupants }
     const flaw = isConflict(file) ? 'conflict' : file.type === 'other' ? 'unsafe' : undefined
     if (flaw !== undefined) return { ...known, action: 'keep', reason: protection.reasonFor(path) ?? flaw }
     const overlap = known.append === undefined ? facts.overlaps.get(path) : undefined

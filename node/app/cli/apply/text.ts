@@ -133,14 +133,13 @@ export function printWhereCommits(err: Sink, files: readonly Decision[], { proje
 export function printWhereKept(err: Sink, files: readonly Decision[], record: JobRecord): void {
   if (files.every(({ action }) => action !== 'keep')) return
   const command = applyCommand(record)
-  const has = (wanted: KeepReason): boolean => files.some(({ reason }) => reason === wanted)
-  const advice = has('unconfirmed')
-    ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\``
-    : ''
+  const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
+  const advice = isUnconfirmed ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\`` : ''
   err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(record.output))}${advice}`)
-  if (has('occupied'))
+  const occupants = [...new Set(files.map((file) => file.occupants ?? []))].flat()
+  if (occupants.length > 0)
     err.line(
-      `${err.colors.dim('→')} move the files that the job did not get out of those directories, and run: ${command}`
+      `${err.colors.dim('→')} the job did not get ${listOf(occupants, record)}; move that away, and run: ${command}`
     )
 }
 
