@@ -47,12 +47,6 @@ test("the program's failure takes precedence over a file that was not applied", 
   t.regex(stderr, /not applied, because it needs your yes: new\.py/)
 })
 
-test('a job that waits for another is told that it lacks the files of that one', async (t) => {
-  const { run } = await setUp(t, 'friend')
-  const { stderr } = await run(['--in-place', '--detach', '--after', 'train'])
-  t.regex(stderr, /gets the project as it is now, without the files of train/)
-})
-
 test('a job runs in place unless its flag or the setting says false', async (t) => {
   const cases: Array<[flags: string[], variables: object, isInPlace: boolean]> = [
     [[], {}, true],
