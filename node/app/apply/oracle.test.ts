@@ -82,6 +82,12 @@ function isVisible(operation: Operation, seen: Tree, touched: string[]): boolean
   return true
 }
 
+/** A file that is written with the content that was sent looks touched, so the rows of the user and of others stay. */
+function isRewrittenAndAppended(path: string, operations: Operation[]): boolean {
+  const kinds = operations.flatMap((operation) => (operation.path === path ? operation.kind : []))
+  return kinds.includes('write the same') && kinds.some((kind) => kind.startsWith('append'))
+}
+
 function withFolders(tree: Tree): string[] {
   return [...new Set(Object.keys(tree).flatMap((path) => [dirname(path), path]))].filter((path) => path !== '.')
 }
@@ -138,12 +144,14 @@ test('complete results leave the project as the local runs do, and no apply or u
 
     const submitted: Array<{ job: Job; endsAt: number }> = []
     const edited: string[] = []
+    const ofAllJobs = jobs.flatMap(({ operations }) => operations)
     for (const [at, { operations, edits, endsAt }] of jobs.entries()) {
       submitted.push({ job: await submit(machine, operations, `job ${at}`, oracle), endsAt })
       const seen = readTree(machine.project)
       // Nothing records an unsent file, so its deletion counts as made before the jobs.
       const recorded = edits.filter(({ kind, path }) => kind !== 'delete' || !isIgnored(path))
-      for (const edit of recorded.filter((each) => isVisible(each, seen, edited)))
+      const distinct = recorded.filter(({ path }) => !isRewrittenAndAppended(path, ofAllJobs))
+      for (const edit of distinct.filter((each) => isVisible(each, seen, edited)))
         for (const root of [machine.project, oracle]) actionOf(edit, 'the user', seen)(root)
     }
     const hers = readTree(machine.project)
