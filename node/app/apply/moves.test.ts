@@ -203,8 +203,9 @@ test("what several undos bring back is still an earlier job's file", async (t) =
   await first.apply()
   const jobs = []
   for (const result of [{ model: '2', ...deleting('step-1') }, { model: '3' }]) {
-    jobs.unshift(await machine.run([result]))
-    await jobs[0].apply()
+    const job = await machine.run([result])
+    await job.apply()
+    jobs.unshift(job)
   }
   for (const job of jobs) await job.undo()
   const written = readWritten(machine.dataDir, machine.project)
