@@ -1,7 +1,6 @@
 /** Gives a new file or directory the owner, group, mode, ACL and extended attributes of one that it stands in for. */
 import { execFile } from 'node:child_process'
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { pacer } from '../../core/disk/file-calls.ts'
@@ -10,6 +9,9 @@ import { nativePath, statOf } from './disk.ts'
 
 const COPY_TIMEOUT_MS = 10 * 60_000
 const SET_ID_BITS = 0o6000
+/** On a disk, the links would take half as long as the rest of an apply. Each may fill a page of memory. */
+const LINKS_FOLDER = '/dev/shm'
+const MAX_PAIRS = 2000
 
 /**
  * Node has no call for ACLs and extended attributes. One `cp` serves many files only if they keep their names, so each
@@ -18,7 +20,8 @@ const SET_ID_BITS = 0o6000
 const COPY_SCRIPT = `cd files && find . -type l -exec cp -L --attributes-only --preserve=mode,xattr -t ../new {} +
 cd ../folders && for name in $(ls); do
   tar -c --no-recursion --acls --xattrs -C "$name" . | tar -x -p --acls --xattrs -C "../new/$name"
-done`
+done
+cd .. && rm -r files folders new`
 
 export interface Adoption {
   /** The new entry, which only its owner can use so far. */
@@ -32,8 +35,12 @@ export interface Adoption {
 
 /** Call it before `setOwnerAndMode`. Only Linux has the programs, and what a file system refuses is left out. */
 export async function copyExtendedAttributes(adoptions: readonly Adoption[]): Promise<void> {
-  if (adoptions.length === 0 || process.platform !== 'linux') return
-  await using scratch = await fs.promises.mkdtempDisposable(join(tmpdir(), 'swarm-attributes-'))
+  if (process.platform !== 'linux') return
+  for (let at = 0; at < adoptions.length; at += MAX_PAIRS) await copyThroughLinks(adoptions.slice(at, at + MAX_PAIRS))
+}
+
+async function copyThroughLinks(adoptions: readonly Adoption[]): Promise<void> {
+  await using scratch = await fs.promises.mkdtempDisposable(join(LINKS_FOLDER, 'swarm-attributes-'))
   for (const name of ['files', 'folders', 'new']) fs.mkdirSync(join(scratch.path, name))
   const pause = pacer()
   for (const [at, { path, from }] of adoptions.entries()) {
