@@ -20,7 +20,7 @@ import { statOf, versionOf } from '../../../files/tree/disk.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import type { JobSubmission, UnappliedJob } from '../../job.ts'
 import type { Snapshot } from './deferred-submission.ts'
-import { LayeredTree } from './layered-tree.ts'
+import { LayeredTree } from './results/layered-tree.ts'
 
 const DATASET_NAME = 'earlier-jobs'
 

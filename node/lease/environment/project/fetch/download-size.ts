@@ -2,7 +2,7 @@
  * Estimates the download size of a job's packages before a provider resolves them, and finds smaller CPU builds of
  * PyTorch.
  */
-import { hasCpuTorch } from '../cuda-builds.ts'
+import { hasCpuTorch } from './cuda-builds.ts'
 import * as z from 'zod'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { rangeIn, satisfies } from '../../packages/version-ranges.ts'

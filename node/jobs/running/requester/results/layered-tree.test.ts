@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { continuedJobs } from './continuation.ts'
+import { continuedJobs } from '../continuation.ts'
 import { LayeredTree } from './layered-tree.ts'
 
 function setUp(t: ExecutionContext, upload: Record<string, string>) {

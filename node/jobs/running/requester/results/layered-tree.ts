@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto'
 import fs, { createReadStream, createWriteStream } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { linkOrCopy } from '../../../core/disk/hard-link.ts'
-import type { SelectedEntry } from '../../../files/archive/select.ts'
-import { checkMoved } from '../../../files/data/scan.ts'
-import { namesIn, nativePath, statOf, targetOf } from '../../../files/tree/disk.ts'
-import { headerBytesOf } from '../../../files/tree/header.ts'
-import { setTime } from '../../../files/tree/writer.ts'
+import { linkOrCopy } from '../../../../core/disk/hard-link.ts'
+import type { SelectedEntry } from '../../../../files/archive/select.ts'
+import { checkMoved } from '../../../../files/data/scan.ts'
+import { namesIn, nativePath, statOf, targetOf } from '../../../../files/tree/disk.ts'
+import { headerBytesOf } from '../../../../files/tree/header.ts'
+import { setTime } from '../../../../files/tree/writer.ts'
 
 /** A larger file is faster as part of a dataset. */
 const MAX_PACKED_BYTES = 8 << 20
