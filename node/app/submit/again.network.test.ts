@@ -61,7 +61,9 @@ async function setUp(t: ExecutionContext, files: Files, beforeExit = async (): P
   }
   /** Runs a command that submits a job. Rejects with its error message. */
   const cli = async (line: string, shell: Record<string, string> = {}) => {
-    const { code, stdout, stderr } = await swarm(line.split(' '), { cwd: workDir, env: { ...env, ...shell } })
+    // An applied result would be a change of the project.
+    const variables = { ...env, SWARM_IN_PLACE: 'false', ...shell }
+    const { code, stdout, stderr } = await swarm(line.split(' '), { cwd: workDir, env: variables })
     if (code !== 0) throw new Error(stderr)
     return await finish(stdout.trim(), stderr.replaceAll(`${workDir}/`, ''))
   }
