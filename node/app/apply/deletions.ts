@@ -44,7 +44,7 @@ export async function readRemovals(
 /** Behind a link, the same path is another file. */
 export function deletionsOf(
   deleted: ReadonlySet<string>,
-  { job }: JobRecord,
+  { job, settledAt }: JobRecord,
   baseline: Baseline,
   ledger: ReadonlyMap<string, Written>
 ): Returned[] {
@@ -52,8 +52,9 @@ export function deletionsOf(
     const info = hasLinkAbove(path) ? undefined : statOf(path)
     const wasFolder = baseline.get(path)?.version === 'folder'
     const entry = ledger.get(path)
-    // Two jobs may have taken the same file from a directory of tasks.
-    if (info === undefined && !wasFolder && entry?.version === '' && entry.job !== job) return deletionOf(path, 'file')
+    // Two jobs may have taken the same file from a directory of tasks, so it counts even if the user has deleted it.
+    const isNews = entry?.version === '' ? entry.job !== job : settledAt === undefined && !hasLinkAbove(path)
+    if (info === undefined && !wasFolder && isNews) return deletionOf(path, 'file')
     // An earlier apply has already changed its type.
     return info?.isDirectory() === wasFolder ? deletionOf(path, typeOf(info)) : []
   })

@@ -106,13 +106,14 @@ function readReplaced(journal: Journal): Array<[string, Written]> {
 }
 
 function entryFor(
-  { path, version, action, type, local, append }: Decision,
+  { path, from, version, action, type, local, append }: Decision,
   known: Written | undefined,
   { job, submittedAt }: JobRecord,
   appliedAt: number
 ): Written | undefined {
   if (action === 'keep') return undefined
-  if (action === 'delete') return { job, appliedAt, version, stamp: '', isNotReturned: true }
+  const isFirstDeletion = from === '' && local === undefined && known?.version !== ''
+  if (action === 'delete' || isFirstDeletion) return { job, appliedAt, version, stamp: '', isNotReturned: true }
   const stamp = stampOf(statOf(path))
   const earlier = local?.isReturned === true ? local.version : undefined
   if (action === 'add' || action === 'replace') return { job, appliedAt, version, stamp, earlier }

@@ -162,3 +162,12 @@ test("an explicit apply asks for an overlapping job's file each time, and finds 
   writeTree(machine.project, { 'out/model': 'hers' })
   t.like(await a.apply(), [{ action: 'keep', reason: 'changed' }])
 })
+
+test('two jobs that have moved one file overlap, even if the user has deleted it', async (t) => {
+  using machine = new Machine({ task: 'x' })
+  const first = await machine.run([{ ...deleting('task'), first: 'x' }], { pending: { isYes: true, isStrict: true } })
+  const second = await machine.run([{ ...deleting('task'), second: 'x' }])
+  fs.rmSync(join(machine.project, 'task'))
+  t.true(isComplete(await first.apply({ isRequested: false }), first.record, false))
+  t.false(isComplete(await second.apply({ isRequested: false }), second.record, false))
+})
