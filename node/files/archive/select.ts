@@ -149,7 +149,7 @@ export async function selectEntries(
       if (inclusion.isInDataset(name, child.entry, isLeftOut)) continue
       const isExcluded = isLeftOut && rules.ignores(child.name, child.isFolder, false)
       // A program may expect the directory that it saves into.
-      const isEmpty = async (): Promise<boolean> => child.isFolder && (await hasOnlyFolders(dir, name))
+      const isEmpty = async (): Promise<boolean> => child.isFolder && !isGenerated && (await hasOnlyFolders(dir, name))
       if (isExcluded || (isLeftOut && !inclusion.takes(name, child.isFolder) && !(await isEmpty()))) {
         if (isOwn && !isGenerated && rule !== undefined && !inclusion.covers(name))
           await ignored.add(name, child.isFolder, rules, rule)

@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
+import { excludeFromUploads } from '../../../files/ignored-results.ts'
 import { scan } from '../../../files/data/scan.ts'
 import { includedOf } from '../../../files/archive/include/included.ts'
 import { placeFiles } from '../../../files/data/place.ts'
@@ -181,9 +182,11 @@ test('an offer says where symlinks lead, and has no empty directory', async (t) 
 test('an ignored directory is uploaded if it has no files', async (t) => {
   const root = project(t, { '.gitignore': 'data\nout\nprivate\n', '.swarmignore': 'private\n', 'data/a': 'x' })
   for (const name of ['out/deep', 'data/empty', 'private']) mkdirSync(join(root, name), { recursive: true })
+  await excludeFromUploads(join(root, 'swarm-results/running'), root, root)
+  mkdirSync(join(root, 'swarm-results/running'))
   const { entries } = await selectEntries(root, { maxEntries: 100 })
   t.deepEqual(
-    entries.flatMap(({ path, type }) => (type === 'folder' ? path : [])),
+    entries.flatMap(({ path, type }) => (type === 'folder' && path !== 'swarm-results' ? path : [])),
     ['out', 'out/deep']
   )
 })
