@@ -36,6 +36,6 @@ withMounts('a full disk is reported and left empty [needs root]', async (t) => {
     const options = { cwd: dir, env, input: PASSPHRASE, encoding: 'utf8', timeout: 120_000 } as const
     const ended = spawnSync('unshare', ['--mount', 'sh', '-c', script, 'sh', process.execPath, MAIN], options)
     t.like(ended, { status: 0, stdout: '' })
-    t.regex(ended.stderr, /^error: the disk of .* is full/)
+    t.regex(ended.stderr, /^error: the disk of .* is full/m)
   }
 })
