@@ -52,6 +52,7 @@ def _install() -> None:
         require("pyarrow.fs", lazy("_swarm_lead", "install"))
         require("ray.train", lazy("_swarm_lead", "install_train"))
     try:
+        __import__("_swarm_hooks.listings")
         if os.environ.get("SWARM_ROOT"):
             __import__("_swarm_hooks.searches")
         if "SWARM_IN_PROGRAM" in os.environ:

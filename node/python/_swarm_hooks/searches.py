@@ -8,6 +8,7 @@ import os
 import sys
 
 from _swarm_hooks.finder import observe
+from _swarm_hooks.listings import replace
 from _swarm_root import ROOT, localized, placed
 
 TYPE_CHECKING = False
@@ -31,17 +32,9 @@ def _check(folder: object) -> None:
         )
 
 
-class _Scandir:
-    """Unlike a function, it does not become a method in the classes of older `pathlib`s."""
-
-    _original = os.scandir
-
-    def __init__(self) -> None:
-        self.__name__ = self.__qualname__ = "scandir"
-
-    def __call__(self, path: "Any" = None) -> "Any":
-        _check(path)
-        return _Scandir._original(path)
+def _scandir(path: "Any", scandir: "Any" = os.scandir) -> "Any":
+    _check(path)
+    return scandir(path)
 
 
 def _checked(search: "Any") -> "Any":
@@ -59,9 +52,7 @@ def _patch_pathlib(pathlib: "Any") -> None:
         setattr(pathlib.Path, name, _checked(getattr(pathlib.Path, name)))
 
 
-os.scandir = _Scandir()
-# `shutil.rmtree` asks for this.
-os.supports_fd.add(os.scandir)
+replace("scandir", _scandir)
 if "pathlib" in sys.modules:
     _patch_pathlib(sys.modules["pathlib"])
 else:
