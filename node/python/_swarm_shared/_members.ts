@@ -3,7 +3,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import test from 'ava'
 import { execa } from 'execa'
+import { hasPrivilege } from '../../machine/privileged/capabilities.ts'
+import { fuseProblem } from '../../machine/privileged/mounts/attach.ts'
+
+export const it = hasPrivilege() && (await fuseProblem()) === undefined ? test.serial : test.serial.skip
+export const NEEDS = '[needs root, FUSE]'
+export const SEED = Number(process.env['SEED'] ?? 1)
 
 const PACKAGE = fileURLToPath(new URL('..', import.meta.url))
 const TIMEOUT_MS = 240_000
@@ -25,7 +32,10 @@ class Member:
         if is_overlay:
             layers = 'lowerdir=upload,upperdir=upper,workdir=work,redirect_dir=nofollow'
             subprocess.run(f'mkdir upper work {self.disk} && mount -t overlay -o {layers} none {self.disk}', shell=True, check=True)
-        else: shutil.copytree('upload', self.disk, symlinks=True)
+        else:
+            # Another file system has another order of listing, and other inode numbers.
+            if number == 1: subprocess.run(f'mkdir {self.disk} && mount -t tmpfs -o mode=755 none {self.disk}', shell=True, check=True)
+            shutil.copytree('upload', self.disk, symlinks=True, dirs_exist_ok=True)
         self.path.mkdir()
         script = 'mount --bind "$0" "$1" && exec "$2" -B -I -S "$3"'
         argv = ['unshare', '--mount', 'sh', '-c', script, self.disk, PROJECT, sys.executable, f'{PACKAGE}/_swarm_shared/main.py']

@@ -9,7 +9,7 @@ from _swarm_files.placeholders import unmarked
 
 
 class Attributes(NamedTuple):
-    # Identifies the file on the member that has it.
+    # Identifies the file at its holder, the member that has its content.
     inode: int
     # Changes with the content. It is 0 for a file that all members have.
     version: int
@@ -20,16 +20,14 @@ class Attributes(NamedTuple):
     atime_ns: int
     mtime_ns: int
     ctime_ns: int
+    # Whether a member has it open in a way that allows it to write to mapped pages.
+    is_mappable: bool = False
 
 
-def inode_of(info: os.stat_result) -> int:
-    return info.st_dev << 64 | info.st_ino
-
-
-def attributes_of(info: os.stat_result, version: int = 0) -> Attributes:
+def attributes_of(info: os.stat_result, inode: int, version: int, is_mappable: bool) -> Attributes:
     mode, mtime_ns = unmarked(info)
     times = info.st_atime_ns, mtime_ns, info.st_ctime_ns
-    return Attributes(inode_of(info), version, mode, info.st_size, info.st_blocks, info.st_nlink, *times)
+    return Attributes(inode, version, mode, info.st_size, info.st_blocks, info.st_nlink, *times, is_mappable)
 
 
 def set_attributes(path: str, changes: dict[str, int], follows_links: bool) -> None:

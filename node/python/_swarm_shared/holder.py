@@ -2,22 +2,25 @@
 
 from __future__ import annotations
 
-import contextlib
+import enum
 import errno
 import fcntl
+import functools
 import itertools
 import os
 import stat
 import threading
 import time
-from typing import Any, NamedTuple
+from typing import NamedTuple, Protocol
 
 from _swarm_files.placeholders import is_placeholder
 
-from .attributes import Attributes, attributes_of, inode_of, set_attributes
+from .appends import Appends
+from .attributes import Attributes, attributes_of, set_attributes
+from .inodes import Inodes
 from .locks import Lock, Locks
 from .mapped import CachedPages
-from .network import Network, failure
+from .network import Call, Network, failure
 from .roots import Roots
 from .threads import LOCK, unlocked, wait
 
@@ -30,10 +33,30 @@ _NOBODY = 0
 _LOCK_WAIT_S = 0.25
 
 
+class Write(enum.IntEnum):
+    PLAIN = 0
+    # Pages of a mapped file.
+    MAPPED = 1
+    APPEND = 2
+    # The next piece of the same append may follow.
+    CONTINUED_APPEND = 3
+
+
+class Opener(Protocol):
+    """What a holder asks of a member that has one of its files open. `OpenFiles` answers."""
+
+    def write_back(self, caller: int, handles: list[int], with_pages: bool) -> None: ...
+
+    def is_open(self, caller: int, handle: int) -> bool: ...
+
+
+def is_writer(flags: int) -> bool:
+    return flags & os.O_ACCMODE != os.O_RDONLY
+
+
 def bypasses_cache(flags: int) -> bool:
     """The page cache would split an append, and would hold a new file twice. Such handles are hardly ever mapped."""
-    is_writer = flags & os.O_ACCMODE != os.O_RDONLY
-    return is_writer and bool(flags & os.O_APPEND or (flags & os.O_WRONLY and flags & os.O_TRUNC))
+    return is_writer(flags) and bool(flags & os.O_APPEND or (flags & os.O_WRONLY and flags & os.O_TRUNC))
 
 
 def may_write_pages(flags: int) -> bool:
@@ -47,6 +70,7 @@ class _File:
         self.inode = inode
         self.handles: dict[tuple[int, int], _Handle] = {}
         self.locks = Locks()
+        self.appends = Appends()
         self.cached: dict[int, CachedPages] = {}
 
 
@@ -63,13 +87,19 @@ class Holder:
         self._network, self._own, self._roots = network, network.own, roots
         self._files: dict[int, _File] = {}
         self._handles: dict[tuple[int, int], _Handle] = {}
+        self.inodes = Inodes()
         # By inode, for the files that only this member has.
         self.versions: dict[int, int] = {}
         self._counter = itertools.count(1)
         self._pinned_at: dict[int, float] = {}
         self._unlocked = threading.Condition(LOCK)
-        for name in "find stat change open read write allocate sync find_lock lock close".split():
-            network.handlers[name] = getattr(self, name)
+        network.offer(self.find, self.stat, self.change, self.open, self.read, self.write, self.allocate, self.sync)
+        network.offer(self.byte_at, self.gather, self.find_lock, self.lock, self.close)
+
+    def add_inode(self, info: os.stat_result) -> None:
+        """Call it for whatever is created on this disk."""
+        self.versions.pop(self.inodes.of(info), None)
+        self.inodes.add(info)
 
     def mark_changed(self, inode: int) -> None:
         self.versions[inode] = next(self._counter)
@@ -78,10 +108,20 @@ class Holder:
         return inode in self._files and bool(self._files[inode].locks.held)
 
     def attributes(self, info: os.stat_result) -> Attributes:
-        return attributes_of(info, self.versions.get(inode_of(info), 0))
+        inode = self.inodes.of(info)
+        is_mappable = inode in self._files and bool(self._files[inode].cached)
+        return attributes_of(info, inode, self.versions.get(inode, 0), is_mappable)
+
+    def has_writers(self, info: os.stat_result) -> bool:
+        file = self._files.get(self.inodes.of(info))
+        return file is not None and any(is_writer(each.flags) for each in file.handles.values())
 
     def find(self, caller: int, path: str) -> Attributes:
+        """The size counts all writes that have returned, on any member."""
         info = self._regular_file(caller, path)
+        if self.has_writers(info):
+            self._gather(caller, self._files[self.inodes.of(info)], with_pages=False)
+            info = self._regular_file(caller, path)
         pin = next(self._counter)
         self._add(_NOBODY, pin, os.open(path, os.O_PATH), os.O_PATH)
         self._pinned_at[pin] = time.monotonic()
@@ -97,10 +137,16 @@ class Holder:
             self.close(_NOBODY, pin)
 
     def stat(self, caller: int, path: str | None, inode: int) -> Attributes:
+        self._await_appends(caller, inode)
         return self.attributes(_with_content(os.stat(self._place_of(caller, path, inode))))
+
+    def byte_at(self, caller: int, path: str | None, inode: int, offset: int) -> bytes:
+        with open(self._place_of(caller, path, inode), "rb", buffering=0) as file:
+            return os.pread(file.fileno(), 1, offset)
 
     def change(self, caller: int, path: str | None, inode: int, handle: int, changes: dict[str, int]) -> Attributes:
         """`handle` is 0 unless the program has used a descriptor."""
+        self._await_appends(caller, inode)
         place = self._place_of(caller, path, inode)
         if "size" in changes:
             os.truncate(self._handle(caller, handle).descriptor if handle else place, changes["size"])
@@ -110,27 +156,73 @@ class Holder:
 
     def create(self, caller: int, handle: int, path: str, flags: int, mode: int) -> Attributes:
         descriptor = os.open(path, flags & _PASSED_FLAGS | os.O_CREAT | os.O_EXCL, mode)
+        self.add_inode(os.fstat(descriptor))
         self.mark_changed(self._add(caller, handle, descriptor, flags).inode)
         return self.attributes(os.fstat(descriptor))
 
     def open(self, caller: int, handle: int, path: str | None, inode: int, flags: int) -> int:
         """Returns the version of the content."""
-        file = self._add(caller, handle, os.open(self._place_of(caller, path, inode), flags & _PASSED_FLAGS), flags)
+        opened_flags = flags & _PASSED_FLAGS & ~os.O_TRUNC
+        file = self._add(caller, handle, os.open(self._place_of(caller, path, inode), opened_flags), flags)
+        if file.cached:
+            self._gather(caller, file, with_pages=True)
         if flags & os.O_TRUNC:
+            os.truncate(_path_of(self._handle(caller, handle).descriptor), 0)
             self.mark_changed(file.inode)
         return self.versions.get(file.inode, 0)
 
+    def gather(self, caller: int, handle: int) -> int:
+        """Gets all that other members have written to the file, and returns the version of the content."""
+        file = self._handle(caller, handle).file
+        self._gather(caller, file, with_pages=True)
+        return self.versions.get(file.inode, 0)
+
+    def _gather(self, caller: int, file: _File, with_pages: bool) -> None:
+        writers: dict[int, list[int]] = {}
+        for (member, handle), opened in file.handles.items():
+            if is_writer(opened.flags):
+                writers.setdefault(member, []).append(handle)
+        calls: list[tuple[Call[None], CachedPages | None, int]] = []
+        for member, handles in writers.items():
+            pages = file.cached.get(member) if with_pages else None
+            fills = pages.fills if pages and pages.dropped_fills < pages.fills else 0
+            if member == caller or (member == self._own and not fills):
+                file.appends.wait(member)
+            else:
+                calls.append((self._network.call(member, Opener.write_back, handles, bool(fills)), pages, fills))
+        for call, pages, fills in calls:
+            # A member that is lost has nothing to add.
+            call.wait()
+            if pages:
+                pages.dropped_fills = max(pages.dropped_fills, fills)
+
+    def _await_appends(self, caller: int, inode: int) -> None:
+        if inode in self._files:
+            self._files[inode].appends.wait(caller)
+
     def read(self, caller: int, handle: int, offset: int, length: int) -> bytes:
+        self._handle(caller, handle).file.appends.wait(caller)
         file, descriptor, flags = self._handle(caller, handle)
         if caller in file.cached and not bypasses_cache(flags):
             file.cached[caller].on_read(offset, length)
         return os.pread(descriptor, length, offset)
 
-    def write(self, caller: int, handle: int, offset: int, is_mapped: bool, data: bytes | memoryview) -> None:
+    def write(self, caller: int, handle: int, offset: int, kind: Write, data: bytes | memoryview) -> Call[None] | None:
+        write = functools.partial(self._write, caller, handle, offset, kind)
+        if kind >= Write.APPEND:
+            return self._handle(caller, handle).file.appends.add(caller, write, data, kind == Write.CONTINUED_APPEND)
+        write(data)
+        return None
+
+    def _write(self, caller: int, handle: int, offset: int, kind: Write, data: bytes | memoryview) -> None:
         file, descriptor, flags = self._handle(caller, handle)
+        is_mapped, is_append = kind == Write.MAPPED, kind >= Write.APPEND
         self.mark_changed(file.inode)
-        if flags & os.O_APPEND:
+        if is_append:
             offset = os.fstat(descriptor).st_size
+        elif flags & os.O_APPEND:
+            # The program has cleared the flag, with which `pwrite` appends too.
+            fcntl.fcntl(descriptor, fcntl.F_SETFL, 0)
         own = None if bypasses_cache(flags) else file.cached.get(caller)
         for pages in file.cached.values():
             if pages is not own:
@@ -141,7 +233,7 @@ class Holder:
             written += os.pwrite(descriptor, content[written:], offset + written)
         if own:
             own.on_write(offset, data)
-            own.writes += is_mapped
+            own.fills += not is_mapped
 
     def allocate(self, caller: int, handle: int, offset: int, length: int) -> None:
         file, descriptor, _ = self._handle(caller, handle)
@@ -149,12 +241,15 @@ class Holder:
         os.posix_fallocate(descriptor, offset, length)
 
     def sync(self, caller: int, handle: int) -> None:
+        self._handle(caller, handle).file.appends.wait(caller)
         sync(os.dup(self._handle(caller, handle).descriptor))
 
-    def find_lock(self, caller: int, handle: int, wanted: list[Any]) -> Lock | None:
-        return self._lockable(caller, handle).locks.conflict(Lock(*wanted)._replace(member=caller))
+    def find_lock(self, caller: int, handle: int, wanted: Lock) -> Lock | None:
+        lock, locks = Lock(*wanted)._replace(member=caller), self._lockable(caller, handle).locks
+        self._release_closed(locks, lock)
+        return next(iter(locks.conflicts(lock)), None)
 
-    def lock(self, caller: int, handle: int, wanted: list[Any], waits: bool) -> int:
+    def lock(self, caller: int, handle: int, wanted: Lock, waits: bool) -> int:
         """Returns the version of the content. Raises EAGAIN if the lock is taken."""
         lock = Lock(*wanted)._replace(member=caller, handle=handle)
         locks = self._lockable(caller, handle).locks
@@ -162,7 +257,9 @@ class Holder:
             # As in Linux, two holders of a shared lock can both convert it.
             locks.set(lock._replace(kind=fcntl.F_UNLCK))
             self._unlocked.notify_all()
-        if not wait(self._unlocked, lambda: locks.conflict(lock) is None, _LOCK_WAIT_S if waits else 0):
+        if not waits:
+            self._release_closed(locks, lock)
+        if not wait(self._unlocked, lambda: not locks.conflicts(lock), _LOCK_WAIT_S if waits else 0):
             raise failure(errno.EAGAIN)
         # The handle may have been closed meanwhile.
         file = self._lockable(caller, handle)
@@ -171,19 +268,18 @@ class Holder:
         # This lock conflicts with none. By it, a backup tells a lock file from one that is not written yet.
         fcntl.flock(self._handle(caller, handle).descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
         if lock.kind != fcntl.F_UNLCK:
-            self._complete_mapped_writes(caller, file)
+            self._gather(caller, file, with_pages=True)
         return self.versions.get(file.inode, 0)
 
-    def _complete_mapped_writes(self, caller: int, file: _File) -> None:
-        """Pages arrive one by one, not in the order of their changes. SQLite's header must not arrive without its index."""
-        for (member, handle), opened in list(file.handles.items()):
-            pages = file.cached.get(member)
-            if member != caller and may_write_pages(opened.flags) and pages and pages.completed_writes < pages.writes:
-                writes = pages.writes
-                # The member may be lost, or may have closed this handle.
-                with contextlib.suppress(OSError):
-                    self._network.call(member, "write_back", handle).result()
-                    pages.completed_writes = max(pages.completed_writes, writes)
+    def _release_closed(self, locks: Locks, wanted: Lock) -> None:
+        """A member's kernel reports the last close of a file only after that has returned."""
+        handles = {(lock.member, lock.handle) for lock in locks.conflicts(wanted) if lock.member != wanted.member}
+        calls = {(member, handle): self._network.call(member, Opener.is_open, handle) for member, handle in handles}
+        for (member, handle), call in calls.items():
+            call.wait()
+            if not call.error and not call.result():
+                locks.release(member, handle)
+                self._unlocked.notify_all()
 
     def close(self, caller: int, handle: int) -> None:
         file, descriptor, _ = self._handle(caller, handle)
@@ -200,14 +296,16 @@ class Holder:
     def close_all(self, member: int) -> None:
         for caller, handle in list(self._handles):
             if caller == member:
+                appends = self._handles[caller, handle].file.appends
                 self.close(caller, handle)
+                appends.end(member)
 
     def has_moved(self, handle: int) -> bool:
         """Whether another member has begun to write a file of all members, which this one has open."""
         return is_placeholder(os.fstat(self._handle(self._own, handle).descriptor))
 
     def _add(self, caller: int, handle: int, descriptor: int, flags: int) -> _File:
-        inode = inode_of(os.fstat(descriptor))
+        inode = self.inodes.of(os.fstat(descriptor))
         file = self._files.get(inode) or self._files.setdefault(inode, _File(inode))
         self._handles[caller, handle] = file.handles[caller, handle] = _Handle(file, descriptor, flags)
         if may_write_pages(flags):
@@ -228,7 +326,7 @@ class Holder:
         if inode in self._files:
             return _path_of(next(iter(self._files[inode].handles.values())).descriptor)
         try:
-            if path is not None and inode_of(self._regular_file(caller, path)) == inode:
+            if path is not None and self.inodes.of(self._regular_file(caller, path)) == inode:
                 return path
         except (FileNotFoundError, NotADirectoryError):
             pass

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 import errno
 import functools
+import itertools
 import os
-import stat
 import struct
 import threading
 from collections.abc import Iterator
@@ -14,14 +14,15 @@ from typing import Any, Callable
 
 from .attributes import Attributes
 from .mapped import PAGE_BYTES
+from .network import Call
 from .threads import serve, unlocked
 
 ROOT_NODE = 1
-_MAX_WRITE_BYTES = 1 << 20
+MAX_WRITE_BYTES = 1 << 20
 _REQUEST, _REPLY = struct.Struct("IIQQ16x"), struct.Struct("IiQ")
 _ATTRIBUTES = struct.Struct("3Q3q10I")
-_INIT, _INTERRUPT, _FORGET, _BATCH_FORGET = 26, 36, 2, 42
-_INVALIDATE_INODE = 2
+_INIT, _INTERRUPT, _FORGET, _BATCH_FORGET, _RETRIEVED = 26, 36, 2, 42, 41
+_INVALIDATE_INODE, _STORE, _RETRIEVE = 2, 4, 5
 # ASYNC_READ, POSIX_LOCKS, ATOMIC_O_TRUNC, BIG_WRITES, FLOCK_LOCKS, PARALLEL_DIROPS and MAX_PAGES.
 _FEATURES = 1 << 0 | 1 << 1 | 1 << 3 | 1 << 5 | 1 << 10 | 1 << 18 | 1 << 22
 _MAX_BACKGROUND = 64
@@ -45,7 +46,7 @@ _OPERATIONS = {
         13: ("link", "Q", 1),
         14: ("open", "I", 0),
         15: ("read", "QQI", 0),
-        16: ("write", "QQ4xI16x", -1),
+        16: ("write", "QQ4xI8xI4x", -1),
         17: ("statfs", "", 0),
         18: ("release", "Q", 0),
         20: ("fsync", "Q", 0),
@@ -74,12 +75,14 @@ class Kernel:
         # For each request that is being answered, whether its program has got a signal.
         self._interrupted: dict[int, bool] = {}
         self._answering = threading.local()
+        self._retrievals: dict[int, Call[None]] = {}
+        self._retrieval_numbers = itertools.count(1)
 
     def serve(self, operations: Any) -> None:
         methods = {code: (getattr(operations, name), *rest) for code, (name, *rest) in _OPERATIONS.items()}
 
         def read() -> Iterator[Callable[[], None]]:
-            buffer = memoryview(bytearray(_MAX_WRITE_BYTES + PAGE_BYTES))
+            buffer = memoryview(bytearray(MAX_WRITE_BYTES + PAGE_BYTES))
             while True:
                 # The kernel may have given up the request.
                 with contextlib.suppress(FileNotFoundError):
@@ -97,9 +100,20 @@ class Kernel:
         with unlocked():
             self._send(_INVALIDATE_INODE, 0, struct.pack("Qqq", node, offset, 0))
 
+    def store(self, node: int, offset: int, data: bytes) -> None:
+        """Puts data into a file's cache."""
+        with unlocked():
+            self._send(_STORE, 0, struct.pack("QQI4x", node, offset, len(data)) + data)
+
+    def catch_up(self, node: int) -> None:
+        """Returns once all requests so far have been read. The kernel queues its answer to an empty retrieval behind them."""
+        number = next(self._retrieval_numbers)
+        if self._send(_RETRIEVE, 0, struct.pack("QQ16x", number, node)):
+            self._retrievals.setdefault(number, Call()).wait()
+
     def encode_attributes(self, inode: int, attributes: Attributes) -> bytes:
-        _, _, mode, size, blocks, links, *times = attributes
-        seconds, nanoseconds = zip(*[divmod(time, 10**9) for time in times])
+        _, _, mode, size, blocks, links, atime_ns, mtime_ns, ctime_ns, _ = attributes
+        seconds, nanoseconds = zip(*[divmod(time, 10**9) for time in (atime_ns, mtime_ns, ctime_ns)])
         owner = self.user, self.user
         return _ATTRIBUTES.pack(inode, size, blocks, *seconds, *nanoseconds, mode, links, *owner, 0, _BLOCK_BYTES, 0)
 
@@ -117,8 +131,10 @@ class Kernel:
             [interrupted] = struct.unpack("Q", body)
             if interrupted in self._interrupted:
                 self._interrupted[interrupted] = True
+        elif code == _RETRIEVED:
+            self._retrievals.pop(request).finish(0)
         elif code == _INIT:
-            limits = _MAX_BACKGROUND, _MAX_BACKGROUND, _MAX_WRITE_BYTES, 1, _MAX_WRITE_BYTES // PAGE_BYTES
+            limits = _MAX_BACKGROUND, _MAX_BACKGROUND, MAX_WRITE_BYTES, 1, MAX_WRITE_BYTES // PAGE_BYTES
             self._send(0, request, struct.pack("4I2H2IH34x", 7, 31, 1 << 30, _FEATURES, *limits))
             self.is_ready.set()
         else:
@@ -138,24 +154,18 @@ class Kernel:
             self._send(-(error.errno or errno.EIO), request)
         del self._interrupted[request]
 
-    def _send(self, status: int, request: int, body: bytes = b"") -> None:
-        # The kernel may have given up the request, or forgotten the node.
+    def _send(self, status: int, request: int, body: bytes = b"") -> bool:
+        """Returns False if the kernel has given up the request, or forgotten the node."""
         with contextlib.suppress(FileNotFoundError):
             os.writev(self._device, [_REPLY.pack(_REPLY.size + len(body), status, request), body])
+            return True
+        return False
 
 
-def encode_listing(path: str) -> list[bytes]:
+def encode_listing(entries: list[tuple[str, int, int]]) -> list[bytes]:
     """The records of a directory's entries. Each has the position of the next."""
-    entries = [(".", os.lstat(path).st_ino, stat.S_IFDIR), ("..", ROOT_NODE, stat.S_IFDIR)]
-    entries += [(entry.name, entry.inode(), _type_of(entry)) for entry in os.scandir(path)]
     records = []
     for position, (name, inode, kind) in enumerate(entries, 1):
         encoded = os.fsencode(name)
         records.append(struct.pack("QQII", inode, position, len(encoded), kind >> 12) + encoded + bytes(-len(encoded) % 8))
     return records
-
-
-def _type_of(entry: os.DirEntry[str]) -> int:
-    if entry.is_file(follow_symlinks=False):
-        return stat.S_IFREG
-    return stat.S_IFDIR if entry.is_dir(follow_symlinks=False) else stat.S_IFMT(entry.stat(follow_symlinks=False).st_mode)

@@ -24,12 +24,11 @@ class Locks:
     def __init__(self) -> None:
         self.held: list[Lock] = []
 
-    def conflict(self, wanted: Lock) -> Lock | None:
-        for lock in self.held:
-            is_exclusive = fcntl.F_WRLCK in (lock.kind, wanted.kind) and wanted.kind != fcntl.F_UNLCK
-            if is_exclusive and _overlap(lock, wanted) and not _have_same_owner(lock, wanted):
-                return lock
-        return None
+    def conflicts(self, wanted: Lock) -> list[Lock]:
+        if wanted.kind == fcntl.F_UNLCK:
+            return []
+        exclusive = (lock for lock in self.held if fcntl.F_WRLCK in (lock.kind, wanted.kind))
+        return [lock for lock in exclusive if _overlap(lock, wanted) and not _have_same_owner(lock, wanted)]
 
     def set(self, wanted: Lock) -> None:
         """Replaces what the owner has in this range."""

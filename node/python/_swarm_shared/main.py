@@ -61,10 +61,10 @@ class Member:
         with LOCK:
             # With a connection, this member notices when the other has ended.
             for member in members if own == lead else [lead]:
-                self._network.call(member, "ping")
+                self._network.call(member, Network.ping)
             if settings.is_added:
-                self._network.call(lead, "join").result()
-        in_background(self._release_pins)
+                self._network.call(lead, Sequencer.join).result()
+        in_background(self._clean_up)
 
     def mount(self) -> None:
         """The node mounts the directories in their order, and sends the device of each."""
@@ -97,7 +97,7 @@ class Member:
         """The lead's program may end while a Ray actor on another member has written to a file that it keeps open."""
         with LOCK:
             members = self._sequencer.members if self._sequencer else [self._network.own]
-            calls = [self._network.call(member, "finish") for member in members]
+            calls = [self._network.call(member, OpenFiles.finish) for member in members]
             for call in calls:
                 call.wait()
             # A member that is lost has no say.
@@ -112,11 +112,12 @@ class Member:
         elif not self._settings.keeps_on_lead:
             report("memberLost")
 
-    def _release_pins(self) -> None:
+    def _clean_up(self) -> None:
         while True:
             time.sleep(1)
             with LOCK:
                 self._holder.release_old_pins()
+                self._files.end_idle_appends()
 
 
 def has_folder(folder: str) -> bool:

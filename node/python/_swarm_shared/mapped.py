@@ -18,10 +18,11 @@ class CachedPages:
         self._is_cached = bytearray()
         # What the member has of each page that others have changed since.
         self._outdated: dict[int, bytes] = {}
-        # How many writes of mapped pages have come from the member, and how many had when it was last asked for the rest.
-        self.writes = self.completed_writes = 0
+        # How often the member has cached pages, and how often it had when it last wrote them back and dropped them.
+        self.fills = self.dropped_fills = 0
 
     def on_read(self, offset: int, length: int) -> None:
+        self.fills += 1
         pages = self._mark_cached(offset, length)
         for page in self._outdated.keys() & pages if self._outdated else ():
             del self._outdated[page]

@@ -15,12 +15,13 @@ import struct
 import time
 
 from .directory import Directory
-from .holder import bypasses_cache, sync
+from .holder import Holder, Write, bypasses_cache, sync
 from .kernel import ROOT_NODE, Kernel, encode_listing
 from .locks import Lock
 from .network import failure
 from .nodes import Node
 from .open_files import OpenFile, OpenFiles
+from .sizes import Sizes
 
 # For `fstat` and reads. Any use of a path renews the attributes.
 _ATTRIBUTES_VALID_S = 1
@@ -39,11 +40,14 @@ class Mount:
     def __init__(self, kernel: Kernel, root: str, directory: Directory, files: OpenFiles) -> None:
         self._kernel, self._directory, self._files = kernel, directory, files
         self._root = directory.look_up(root)
+        self._sizes = Sizes(kernel, directory.network)
         self._listings: dict[int, list[bytes]] = {}
         self._listing_numbers = itertools.count(1)
 
     def lookup(self, parent: int, name: str) -> bytes:
-        return self._entry(self._directory.look_up(self._child(parent, name)))
+        node = self._directory.look_up(self._child(parent, name))
+        self._sizes.announce(node)
+        return self._entry(node)
 
     def forget(self, node: int, lookups: int) -> None:
         if node != ROOT_NODE:
@@ -52,6 +56,7 @@ class Mount:
     def getattr(self, number: int) -> bytes:
         node = self._node(number)
         self._directory.refresh(node)
+        self._sizes.announce(node)
         return self._attributes(node)
 
     def setattr(self, number: int, valid: int, handle: int, size: int, *fields: int) -> bytes:
@@ -73,9 +78,10 @@ class Mount:
         if directory.is_everywhere(node) or not stat.S_ISREG(node.attributes.mode):
             if changes:
                 directory.commit("change", self._path(number), changes)
-            return self.getattr(number)
+            directory.refresh(node)
+            return self._attributes(node)
         opened = self._file(handle).handle[1] if valid & _HAS_HANDLE else 0
-        directory.ask(node, "change", opened, changes)
+        directory.ask(node, Holder.change, opened, changes)
         return self._attributes(node)
 
     def access(self, node: int, wanted: int) -> None:
@@ -91,28 +97,29 @@ class Mount:
         return os.fsencode(self._node(node).target)
 
     def symlink(self, parent: int, name: str, target: str) -> bytes:
-        return self._make("make_link", parent, name, target)
+        return self._make("make_link", stat.S_IFLNK, parent, name, target)
 
     def mkdir(self, parent: int, mode: int, name: str) -> bytes:
-        return self._make("make_folder", parent, name, mode & _PERMISSIONS)
+        return self._make("make_folder", stat.S_IFDIR, parent, name, mode & _PERMISSIONS)
 
     def mknod(self, parent: int, mode: int, name: str) -> bytes:
         if not stat.S_ISREG(mode):
-            return self._make("make_special", parent, name, mode & ~stat.S_ISVTX)
+            return self._make("make_special", stat.S_IFMT(mode), parent, name, mode & ~stat.S_ISVTX)
         file = self._create(self._child(parent, name), os.O_WRONLY, mode)
         self._files.close(file)
         return self._entry(file.node)
 
     def link(self, parent: int, node: int, name: str) -> bytes:
-        self._directory.commit("link", self._path(node), self._child(parent, name))
-        return self.lookup(parent, name)
+        path = self._child(parent, name)
+        self._directory.commit("link", self._path(node), path)
+        return self._entry(self._directory.look_up_new(path, stat.S_IFMT(self._node(node).attributes.mode)))
 
     def unlink(self, parent: int, name: str) -> None:
         self._directory.commit("unlink", self._child(parent, name))
 
     def rmdir(self, parent: int, name: str) -> None:
         # The other members would remove a directory that has only this member's bytecode.
-        if os.listdir(self._child(parent, name)):
+        if self._directory.entries(self._child(parent, name)):
             raise failure(errno.ENOTEMPTY)
         self._directory.commit("rmdir", self._child(parent, name))
 
@@ -122,14 +129,16 @@ class Mount:
     def rename2(self, parent: int, new_parent: int, flags: int, name: str, new_name: str) -> None:
         if flags & ~_NO_REPLACE:
             raise failure(errno.EINVAL)
-        self._directory.commit("rename", self._child(parent, name), self._child(new_parent, new_name), not flags)
+        paths = self._child(parent, name), self._child(new_parent, new_name)
+        self._directory.commit("rename", *paths, not flags, self._directory.network.own)
 
     def opendir(self, _: int) -> bytes:
         return struct.pack("Q8x", next(self._listing_numbers))
 
     def readdir(self, node: int, handle: int, position: int, size: int) -> bytes:
         if position == 0 or handle not in self._listings:
-            self._listings[handle] = encode_listing(self._path(node))
+            dots = [(".", self._node(node).shown_inode, stat.S_IFDIR), ("..", ROOT_NODE, stat.S_IFDIR)]
+            self._listings[handle] = encode_listing(dots + self._directory.entries(self._path(node)))
         records, listing = bytearray(), self._listings[handle]
         while position < len(listing) and len(records) + len(listing[position]) <= size:
             records += listing[position]
@@ -143,7 +152,7 @@ class Mount:
         sync(os.open(self._path(node), os.O_RDONLY))
 
     def open(self, node: int, flags: int) -> bytes:
-        return _opened(*self._files.open(self._node(node), flags, self._kernel.invalidate))
+        return _opened(*self._files.open(self._node(node), flags, self._kernel))
 
     def create(self, parent: int, flags: int, mode: int, name: str) -> bytes:
         while True:
@@ -161,24 +170,29 @@ class Mount:
     def read(self, _: int, handle: int, offset: int, size: int) -> bytes:
         file = self._file(handle)
         file.confirm_cache()
-        return self._files.call(file, "read", offset, size)
+        return self._files.call(file, Holder.read, offset, size)
 
-    def write(self, _: int, handle: int, offset: int, flags: int, data: memoryview) -> bytes:
-        self._files.write(self._file(handle), offset, bool(flags & _WRITE_OF_PAGES), data)
+    def write(self, _: int, handle: int, offset: int, flags: int, file_flags: int, data: memoryview) -> bytes:
+        kind = Write.MAPPED if flags & _WRITE_OF_PAGES else Write.APPEND if file_flags & os.O_APPEND else Write.PLAIN
+        self._files.write(self._file(handle), offset, kind, data)
         return struct.pack("I4x", len(data))
 
     def fallocate(self, _: int, handle: int, offset: int, length: int, mode: int) -> None:
         if mode:
             raise failure(errno.EOPNOTSUPP)
-        self._files.call(self._file(handle), "allocate", offset, length)
+        file = self._file(handle)
+        file.node.known_size = max(file.node.known_size, offset + length)
+        self._files.call(file, Holder.allocate, offset, length)
 
     def fsync(self, _: int, handle: int) -> None:
-        self._files.call(self._file(handle), "sync")
+        self._files.end_append(self._file(handle))
+        self._files.call(self._file(handle), Holder.sync)
         self._files.finish_writes(self._file(handle))
 
     def flush(self, _: int, handle: int, owner: int) -> None:
         file = self._file(handle)
         file.confirm_cache()
+        self._files.end_append(file)
         self._files.finish_writes(file)
         if file.node.has_record_locks:
             self._files.lock(file, Lock(owner, False, fcntl.F_UNLCK, 0, _LAST_BYTE), waits=False)
@@ -199,19 +213,20 @@ class Mount:
                 return self._files.lock(self._file(handle), Lock(owner, bool(flags & _IS_FLOCK), kind, start, end), True)
         raise failure(errno.EINTR)
 
-    def _make(self, change: str, parent: int, name: str, detail: str | int) -> bytes:
-        self._directory.commit(change, self._child(parent, name), detail)
-        return self.lookup(parent, name)
+    def _make(self, change: str, kind: int, parent: int, name: str, detail: str | int) -> bytes:
+        path = self._child(parent, name)
+        self._directory.commit(change, path, detail)
+        return self._entry(self._directory.look_up_new(path, kind))
 
     def _create(self, path: str, flags: int, mode: int) -> OpenFile:
-        return self._files.create(path, flags | os.O_TRUNC, mode & _PERMISSIONS, self._kernel.invalidate)
+        return self._files.create(path, flags | os.O_TRUNC, mode & _PERMISSIONS, self._kernel)
 
     def _open_existing(self, path: str, flags: int) -> bytes:
         node = self._directory.look_up(path)
         try:
             if not stat.S_ISREG(node.attributes.mode):
                 raise failure(errno.ESTALE)
-            file, _ = self._files.open(node, flags, self._kernel.invalidate)
+            file, _ = self._files.open(node, flags, self._kernel)
         except OSError:
             self._directory.nodes.forget(node, 1)
             raise
@@ -237,10 +252,14 @@ class Mount:
     def _entry(self, node: Node) -> bytes:
         name_valid_s = _MOUNT_POINT_VALID_S if node.path in self._directory.roots.above_mounts else 0
         header = struct.pack("Q8xQQ8x", node.number, name_valid_s, _valid_s(node))
-        return header + self._kernel.encode_attributes(node.shown_inode, node.attributes)
+        return header + self._encode(node)
 
     def _attributes(self, node: Node) -> bytes:
-        return struct.pack("Q8x", _valid_s(node)) + self._kernel.encode_attributes(node.shown_inode, node.attributes)
+        return struct.pack("Q8x", _valid_s(node)) + self._encode(node)
+
+    def _encode(self, node: Node) -> bytes:
+        node.known_size = node.attributes.size
+        return self._kernel.encode_attributes(node.shown_inode, node.attributes)
 
 
 def _valid_s(node: Node) -> int:

@@ -21,9 +21,12 @@ import struct
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any, Callable
+from typing import Any, Callable, Concatenate, Generic, ParamSpec, TypeVar
 
 from .threads import LOCK, in_background, serve, wait
+
+_P = ParamSpec("_P")
+_R = TypeVar("_R")
 
 # The lengths of a message's JSON, and of the bytes that follow it.
 _HEADER = struct.Struct("!II")
@@ -40,24 +43,27 @@ def failure(number: int) -> OSError:
     return OSError(number, os.strerror(number))
 
 
-class Call:
+class Call(Generic[_R]):
     def __init__(self) -> None:
         self.is_done = False
         self.error = 0
         self._value: Any = None
         self._done: threading.Condition | None = None
+        self.on_done: Callable[[int, Any], None] | None = None
 
     def finish(self, error: int, value: Any = None) -> None:
         self.is_done, self.error, self._value = True, error, value
         if self._done is not None:
             self._done.notify_all()
+        if self.on_done is not None:
+            self.on_done(error, value)
 
     def wait(self) -> None:
         if not self.is_done:
             self._done = self._done or threading.Condition(LOCK)
             wait(self._done, lambda: self.is_done)
 
-    def result(self) -> Any:
+    def result(self) -> _R:
         self.wait()
         if self.error:
             raise failure(self.error)
@@ -69,23 +75,40 @@ class _Connection:
 
     def __init__(self) -> None:
         self.outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-        self.calls: dict[int, Call] = {}
+        self.calls: dict[int, Call[Any]] = {}
         self.heard_at = time.monotonic()
 
 
 class Network:
     def __init__(self, own: int, lead: int, port: int, secret: bytes, on_lost: Callable[[int], None]) -> None:
         self.own, self.lead = own, lead
-        # Each gets the caller and the call's arguments. Bytes can be the last argument, or the result.
-        self.handlers: dict[str, Callable[..., Any]] = {"ping": lambda caller: None}
+        self._handlers: dict[str, Callable[..., Any]] = {}
         self.lost: set[int] = set()
         self._port, self._secret, self._on_lost = port, secret, on_lost
         self._outgoing: dict[int, _Connection] = {}
         self._incoming: dict[int, _Connection] = {}
         self._numbers = itertools.count()
-        # How many changes of names this member has applied.
-        self.applied = 0
+        # How many changes of names this member has applied, and how many all members have.
+        self.applied = self.settled = 0
         self._advanced = threading.Condition(LOCK)
+        self.offer(self.ping, self.settle)
+
+    def offer(self, *methods: Callable[..., Any]) -> None:
+        """Each gets the caller and the call's arguments, and may return a `Call` to answer later.
+
+        Bytes can be the last argument, or the result. Tuples arrive as lists.
+        """
+        self._handlers.update({method.__name__: method for method in methods})
+
+    def ping(self, caller: int) -> None:
+        """The answer shows that this member is there."""
+
+    def settle(self, caller: int, number: int) -> None:
+        self.settled = max(self.settled, number)
+        self._advanced.notify_all()
+
+    def wait_until_settled(self, number: int) -> None:
+        wait(self._advanced, lambda: self.settled >= number or self.lead in self.lost)
 
     def listen(self) -> None:
         listener = socket.create_server(self._address_of(self.own))
@@ -97,12 +120,15 @@ class Network:
 
         in_background(accept)
 
-    def call(self, member: int, name: str, *args: Any) -> Call:
-        """Calls of one member begin in order. A call of this member has ended when this returns."""
-        call = Call()
+    def call(
+        self, member: int, method: Callable[Concatenate[Any, int, _P], _R], /, *args: _P.args, **_: _P.kwargs
+    ) -> Call[_R]:
+        """Calls of one member begin in order. A method of this member has run when this returns."""
+        name = method.__name__
         if member == self.own:
-            call.finish(*self._handle(member, name, args))
-        elif member in self.lost:
+            return self._handle(member, name, args)
+        call: Call[_R] = Call()
+        if member in self.lost:
             call.finish(errno.EIO)
         else:
             if member not in self._outgoing:
@@ -133,7 +159,7 @@ class Network:
                 for member, connection in list(self._outgoing.items()):
                     if time.monotonic() - max(connection.heard_at, began_at) > _SILENCE_S:
                         self.drop(member)
-                    self.call(member, "ping")
+                    self.call(member, Network.ping)
             time.sleep(_PING_EVERY_S)
 
     def _address_of(self, member: int) -> tuple[str, int]:
@@ -193,8 +219,13 @@ class Network:
             self.applied = applied
             self._advanced.notify_all()
         self._catch_up(applied)
-        if caller not in self.lost:
-            self._send(connection, number, *self._handle(caller, name, args))
+        if caller in self.lost:
+            return
+        call, reply = self._handle(caller, name, args), functools.partial(self._send, connection, number)
+        if call.is_done:
+            reply(call.error, None if call.error else call.result())
+        else:
+            call.on_done = reply
 
     def _on_reply(self, member: int, connection: _Connection, number: int, applied: int, error: int, value: Any) -> None:
         connection.heard_at = time.monotonic()
@@ -206,11 +237,16 @@ class Network:
         """Later messages of the connection wait too."""
         self._advanced.wait_for(lambda: self.applied >= applied or self.lead in self.lost)
 
-    def _handle(self, caller: int, name: str, args: tuple[Any, ...]) -> tuple[int, Any]:
+    def _handle(self, caller: int, name: str, args: tuple[Any, ...]) -> Call[Any]:
+        call: Call[Any] = Call()
         try:
-            return 0, self.handlers[name](caller, *args)
+            value = self._handlers[name](caller, *args)
+            if isinstance(value, Call):
+                return value
+            call.finish(0, value)
         except OSError as error:
-            return error.errno or errno.EIO, None
+            call.finish(error.errno or errno.EIO)
+        return call
 
 
 def _read_message(received: io.BufferedReader) -> list[Any]:

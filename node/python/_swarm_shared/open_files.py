@@ -10,29 +10,34 @@ import itertools
 import os
 import stat
 import time
-from typing import Any, Callable
+from typing import Any, Callable, Concatenate, ParamSpec, TypeVar
 
 from .attributes import Attributes
 from .directory import Directory
 from .events import report
-from .holder import bypasses_cache, may_write_pages
+from .holder import Holder, Write, bypasses_cache, may_write_pages
+from .kernel import MAX_WRITE_BYTES, Kernel
 from .locks import Lock
-from .network import Call, failure
+from .network import Call
 from .nodes import Node
+
+_P = ParamSpec("_P")
+_R = TypeVar("_R")
 
 # Writes to another member return at once, while no more than this is on its way.
 _MAX_UNWRITTEN_BYTES = 8 << 20
 # An open that follows its lookup within this time need not ask again.
 _FRESH_S = 0.1
-
-# `Kernel.invalidate` of the mount through which a file is open.
-Invalidate = Callable[[int, int], None]
+# The kernel counts whole pages, so each piece of a large write but the last is a little smaller than its limit.
+_FULL_PIECE_BYTES = MAX_WRITE_BYTES * 15 // 16
+# An append has ended with a full piece if no other follows within this time.
+_NEXT_PIECE_S = 1
 
 
 class OpenFile:
-    def __init__(self, node: Node, flags: int, handle: tuple[int, int], invalidate: Invalidate) -> None:
+    def __init__(self, node: Node, flags: int, handle: tuple[int, int], kernel: Kernel) -> None:
         self.node, self.flags, self.number = node, flags, handle[1]
-        self.invalidate = invalidate
+        self.kernel = kernel
         # The version for which the kernel is emptying its cache, as part of the open.
         self.opened_version: int | None = None
         # The holder, and the number of the handle there.
@@ -40,9 +45,12 @@ class OpenFile:
         # A handle at the lead, which has the locks on a file that all members have.
         self.lock_handle: tuple[int, int] | None = None
         self.to_close = [self.handle]
-        self.unwritten: collections.deque[tuple[Call, int]] = collections.deque()
+        self.unwritten: collections.deque[tuple[Call[Any], int]] = collections.deque()
         self.unwritten_bytes = 0
         node.cached_handles += not bypasses_cache(flags)
+
+    def invalidate(self, offset: int = 0) -> None:
+        self.kernel.invalidate(self.node.number, offset)
 
     def confirm_cache(self) -> None:
         """Call it when the open has returned. Until then, another open must not use the cache."""
@@ -56,9 +64,11 @@ class OpenFiles:
         self.by_number: dict[int, OpenFile] = {}
         self._numbers = itertools.count(1)
         self._has_lost_writes = False
-        self._network.handlers.update(finish=self._finish, write_back=self._write_back)
+        # The files in the middle of a large append, and since when.
+        self._appending: dict[Node, tuple[OpenFile, float]] = {}
+        self._network.offer(self.finish, self.write_back, self.is_open)
 
-    def open(self, node: Node, flags: int, invalidate: Invalidate) -> tuple[OpenFile, bool]:
+    def open(self, node: Node, flags: int, kernel: Kernel) -> tuple[OpenFile, bool]:
         """Also returns whether the kernel's cache of the file is still right."""
         is_reader = flags & (os.O_ACCMODE | os.O_TRUNC) == os.O_RDONLY
         if node.holder == self._network.own or time.monotonic() - node.found_at > _FRESH_S:
@@ -66,39 +76,69 @@ class OpenFiles:
         if not is_reader:
             self._directory.claim(node)
         holder, number, found = node.holder, next(self._numbers), node.attributes
-        call = self._network.call(holder, "open", number, node.path, found.inode, flags)
-        # The lookup has told all that a reader needs, which saves a round trip.
-        version = found.version if is_reader and found.mode & stat.S_IRUSR and not call.is_done else call.result()
+        # The kernel has a cache for each name of a file.
+        for other, file in self._mappable().items() if found.is_mappable else ():
+            if other is not node and (other.holder, other.attributes.inode) == (holder, found.inode):
+                file.invalidate()
+        call = self._network.call(holder, Holder.open, number, node.path, found.inode, flags)
+        # The lookup may have told all that a reader needs, which saves a round trip.
+        is_known = is_reader and found.mode & stat.S_IRUSR and not found.is_mappable
+        version = found.version if is_known and not call.is_done else call.result()
+        if flags & os.O_TRUNC:
+            node.known_size = 0
         # The holder must learn which pages a member has, before that member can map them.
         is_cached = version == node.cached_version and (not may_write_pages(flags) or node in self._mappable())
-        file = self.by_number[number] = OpenFile(node, flags, (holder, number), invalidate)
+        file = self.by_number[number] = OpenFile(node, flags, (holder, number), kernel)
         if not is_cached and not bypasses_cache(flags):
             node.cached_version, file.opened_version = -1, version
         return file, is_cached
 
-    def create(self, path: str, flags: int, mode: int, invalidate: Invalidate) -> OpenFile:
+    def create(self, path: str, flags: int, mode: int, kernel: Kernel) -> OpenFile:
         """Counts as a lookup of the file's node."""
         number = next(self._numbers)
         node = self._directory.create(path, number, flags, mode)
-        self.by_number[number] = OpenFile(node, flags, (node.holder, number), invalidate)
+        self.by_number[number] = OpenFile(node, flags, (node.holder, number), kernel)
         return self.by_number[number]
 
-    def call(self, file: OpenFile, name: str, *args: Any) -> Any:
-        """Calls a method of `Holder` with the file's handle."""
+    def call(
+        self, file: OpenFile, method: Callable[Concatenate[Holder, int, int, _P], _R], *args: _P.args, **kwargs: _P.kwargs
+    ) -> _R:
+        """Calls the file's holder with its handle."""
         holder, number = self._follow(file)
-        return self._network.call(holder, name, number, *args).result()
+        return self._network.call(holder, method, number, *args, **kwargs).result()
 
-    def write(self, file: OpenFile, offset: int, is_mapped: bool, data: memoryview) -> None:
+    def write(self, file: OpenFile, offset: int, kind: Write, data: memoryview) -> None:
+        if kind == Write.APPEND:
+            self._appending.pop(file.node, None)
+            kind = Write.CONTINUED_APPEND if len(data) >= _FULL_PIECE_BYTES else kind
         holder, number = file.handle
-        call = self._network.call(holder, "write", number, offset, is_mapped, data)
-        # Before Linux 6.6, a reader on this member would find zeros in a page that it has cached.
-        if bypasses_cache(file.flags) and file.node.cached_handles:
-            file.invalidate(file.node.number, offset)
-        if call.is_done and not is_mapped:
-            return call.result()
-        file.unwritten.append((call, len(data)))
-        file.unwritten_bytes += len(data)
-        return self.finish_writes(file, 0 if is_mapped else _MAX_UNWRITTEN_BYTES)
+        file.node.known_size = max(file.node.known_size, offset + len(data))
+        call = self._network.call(holder, Holder.write, number, offset, kind, data)
+        try:
+            # Before Linux 6.6, a reader on this member would find zeros in a page that it has cached.
+            if bypasses_cache(file.flags) and file.node.cached_handles:
+                file.invalidate(offset)
+            if call.is_done and kind != Write.MAPPED:
+                call.result()
+                return
+            file.unwritten.append((call, len(data)))
+            file.unwritten_bytes += len(data)
+            self.finish_writes(file, 0 if kind == Write.MAPPED else _MAX_UNWRITTEN_BYTES)
+        finally:
+            if kind == Write.CONTINUED_APPEND:
+                self._appending[file.node] = file, time.monotonic()
+
+    def end_append(self, file: OpenFile) -> None:
+        """Tells the holder that no further piece follows."""
+        if file.node in self._appending and self._appending[file.node][0] is file:
+            del self._appending[file.node]
+            holder, number = file.handle
+            self._network.call(holder, Holder.write, number, 0, Write.APPEND, b"")
+
+    def end_idle_appends(self) -> None:
+        for file, written_at in list(self._appending.values()):
+            if time.monotonic() - written_at > _NEXT_PIECE_S:
+                self.end_append(file)
 
     def finish_writes(self, file: OpenFile, left_bytes: int = 0) -> None:
         """A write that fails after it has returned also fails the job, since many programs ignore errors of `close`."""
@@ -116,65 +156,70 @@ class OpenFiles:
                     report("broken", f"a write to {os.path.basename(file.node.path or 'a file')} failed: {error.strerror}")
                 raise
 
-    def _finish(self, caller: int) -> bool:
+    def finish(self, caller: int) -> bool:
         """Writes back what files that are still open have got. Returns whether all writes have succeeded."""
-        for node, file in self._mappable().items():
-            file.invalidate(node.number, 0)
-        self._finish_all_writes()
-        return not self._has_lost_writes
-
-    def _write_back(self, caller: int, handle: int) -> None:
-        if handle not in self.by_number:
-            raise failure(errno.ESTALE)
-        file = self.by_number[handle]
-        file.invalidate(file.node.number, 0)
-        self._finish_all_writes()
-
-    def _finish_all_writes(self) -> None:
+        for file in self._mappable().values():
+            file.invalidate()
         for file in list(self.by_number.values()):
             with contextlib.suppress(OSError):
                 self.finish_writes(file)
+        return not self._has_lost_writes
+
+    def write_back(self, caller: int, handles: list[int], with_pages: bool) -> None:
+        """Returns once the holder has what was written through these handles so far."""
+        files = [self.by_number[handle] for handle in handles if handle in self.by_number]
+        for file in {file.node: file for file in files if with_pages and may_write_pages(file.flags)}.values():
+            file.invalidate()
+        for call in [file.unwritten[-1][0] for file in files if file.unwritten]:
+            call.wait()
+
+    def is_open(self, caller: int, handle: int) -> bool:
+        file = next((each for each in self.by_number.values() if (caller, handle) in each.to_close), None)
+        if file is not None:
+            file.kernel.catch_up(file.node.number)
+        return file is not None and file.number in self.by_number
 
     def close(self, file: OpenFile) -> None:
         try:
+            self.end_append(file)
             self.finish_writes(file)
         finally:
             del self.by_number[file.number]
             file.node.cached_handles -= not bypasses_cache(file.flags)
             for holder, number in file.to_close:
-                self._network.call(holder, "close", number)
+                self._network.call(holder, Holder.close, number)
 
     def find_lock(self, file: OpenFile, wanted: Lock) -> Lock | None:
-        found = self._call_for_lock(file, "find_lock", wanted)
+        found = self._call_for_lock(file, Holder.find_lock, wanted)
         return found and Lock(*found)
 
     def lock(self, file: OpenFile, wanted: Lock, waits: bool) -> None:
-        """What was written under a lock is seen under the next, also in other files, such as SQLite's log."""
-        node = file.node
-        if wanted.kind != fcntl.F_WRLCK:
-            if node in self._mappable():
-                file.invalidate(node.number, 0)
-            self._finish_all_writes()
-        node.has_record_locks |= not wanted.is_flock
-        version = self._call_for_lock(file, "lock", wanted, waits)
+        """What was written before a lock is seen under it, also in other files, such as SQLite's log."""
+        file.node.has_record_locks |= not wanted.is_flock
+        version = self._call_for_lock(file, Holder.lock, wanted, waits)
         if wanted.kind == fcntl.F_UNLCK:
             return
-        others = [each for each in self._mappable().values() if each.node is not node]
-        calls = [self._network.call(each.node.holder, "stat", None, each.node.attributes.inode) for each in others]
-        _renew_cache(file, version)
-        for other, call in zip(others, calls):
-            # It may have been closed meanwhile.
+        calls = {}
+        for other in {each.node: each for each in self.by_number.values() if each.node is not file.node}.values():
+            # It may be closed meanwhile.
             with contextlib.suppress(OSError):
-                _renew_cache(other, Attributes(*call.result()).version)
+                holder, number = self._follow(other)
+                calls[other] = self._network.call(holder, Holder.gather, number)
+        _renew_cache(file, version)
+        for other, call in calls.items():
+            with contextlib.suppress(OSError):
+                _renew_cache(other, call.result())
 
     def _mappable(self) -> dict[Node, OpenFile]:
         return {file.node: file for file in self.by_number.values() if may_write_pages(file.flags)}
 
-    def _call_for_lock(self, file: OpenFile, name: str, *args: Any) -> Any:
+    def _call_for_lock(
+        self, file: OpenFile, method: Callable[Concatenate[Holder, int, int, _P], _R], *args: _P.args, **kwargs: _P.kwargs
+    ) -> _R:
         while True:
             holder, number = handle = self._lock_handle(file)
             try:
-                return self._network.call(holder, name, number, *args).result()
+                return self._network.call(holder, method, number, *args, **kwargs).result()
             except OSError as error:
                 # A member has begun to write the file, and has its locks now.
                 if error.errno != errno.ESTALE or (handle != file.lock_handle and handle == self._follow(file)):
@@ -185,10 +230,10 @@ class OpenFiles:
         lead, node = self._network.lead, file.node
         while file.lock_handle is None:
             handle, path = self._follow(file), node.path
-            if lead == self._network.own or not self._directory.is_everywhere(node):
+            if lead == self._network.own or path is None or not self._directory.is_everywhere(node):
                 return handle
             try:
-                inode = Attributes(*self._network.call(lead, "find", path).result()).inode
+                inode = Attributes(*self._network.call(lead, Holder.find, path).result()).inode
                 file.lock_handle = self._open_at(lead, file, path, inode)
             except (FileNotFoundError, NotADirectoryError):
                 # Unless it has changed meanwhile, only this member's setup has made the file.
@@ -206,12 +251,12 @@ class OpenFiles:
 
     def _open_at(self, holder: int, file: OpenFile, path: str | None, inode: int) -> tuple[int, int]:
         number = next(self._numbers)
-        self._network.call(holder, "open", number, path, inode, os.O_RDONLY).result()
+        self._network.call(holder, Holder.open, number, path, inode, os.O_RDONLY).result()
         file.to_close.append((holder, number))
         return holder, number
 
 
 def _renew_cache(file: OpenFile, version: int) -> None:
-    if version != file.node.cached_version:
-        file.invalidate(file.node.number, 0)
+    if version != file.node.cached_version or version != file.node.attributes.version:
+        file.invalidate()
         file.node.cached_version, file.opened_version = version, None

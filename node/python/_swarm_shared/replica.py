@@ -1,6 +1,6 @@
 """The names in the shared directories. All members apply the same changes to their disks, in the same order.
 
-A change is a list of a method's name, the member that is to have what it creates, a path, and further arguments.
+A change is a list of a method's name, the holder of what it creates, a path, and further arguments.
 """
 
 from __future__ import annotations
@@ -8,11 +8,11 @@ from __future__ import annotations
 import errno
 import os
 import stat
-from typing import Any
+from typing import Any, Protocol
 
 from _swarm_files import placeholders
 
-from .attributes import Attributes, inode_of, set_attributes
+from .attributes import Attributes, set_attributes
 from .events import report
 from .holder import Holder
 from .network import Network, failure
@@ -31,23 +31,37 @@ def paths_of(name: str, path: str, *args: Any) -> list[str]:
     return [path, args[0]] if name in ("link", "rename") else [path]
 
 
+class Lead(Protocol):
+    """`Sequencer` answers."""
+
+    def order(self, caller: int, name: str, holder: int, path: str, *args: Any) -> Any: ...
+
+
 class Replica:
     def __init__(self, network: Network, roots: Roots, holder: Holder, nodes: Nodes) -> None:
         self._network, self._roots, self._holder, self._nodes = network, roots, holder, nodes
         # The nodes of new files, by their handles. Another member may rename one before its creator hears of it.
         self.created: dict[int, Node] = {}
-        network.handlers["apply"] = self._apply
+        # The number of the last change of each path, until all members have it. With a final slash, it is of a listing.
+        self._unsettled: dict[str, int] = {}
+        self._pruned_at = 0
+        network.offer(self.apply)
 
-    def commit(self, name: str, owner: int, path: str, *args: Any) -> Any:
+    def last_change(self, path: str) -> int:
+        """The number of a change that some members may lack, or 0. A program that saw it could tell them too early."""
+        number = self._unsettled.get(path, 0)
+        return number if number > self._network.settled else 0
+
+    def commit(self, name: str, holder: int, path: str, *args: Any) -> Any:
         """Returns once all members have applied the change."""
         is_private = {self._roots.is_private(each) for each in paths_of(name, path, *args)}
         if len(is_private) > 1:
             raise failure(errno.EXDEV)
         if is_private == {True}:
             return getattr(self, name)(self._network.own, path, *args)
-        return self._network.call(self._network.lead, "order", name, owner, path, *args).result()
+        return self._network.call(self._network.lead, Lead.order, name, holder, path, *args).result()
 
-    def _apply(self, caller: int, name: str, owner: int, path: str, *args: Any) -> Any:
+    def apply(self, caller: int, name: str, holder: int, path: str, *args: Any) -> Any:
         if caller != self._network.lead:
             raise failure(errno.EPERM)
         try:
@@ -55,46 +69,57 @@ class Replica:
                 raise failure(errno.EINVAL)
             for each in paths_of(name, path, *args):
                 self._roots.check(each)
-            return getattr(self, name)(owner, path, *args)
+            result = getattr(self, name)(holder, path, *args)
         except OSError as error:
             if error.errno not in _REFUSALS:
                 report("broken", f"{path}: {error.strerror}")
             raise
+        if self._pruned_at < self._network.settled:
+            self._pruned_at = self._network.settled
+            self._unsettled = {each: number for each, number in self._unsettled.items() if number > self._pruned_at}
+        for each in paths_of(name, path, *args):
+            self._unsettled[each] = self._unsettled[f"{os.path.dirname(each)}/"] = self._network.applied
+        return result
 
-    def create(self, owner: int, path: str, opener: int, handle: int, flags: int, mode: int) -> Attributes | None:
+    def create(self, holder: int, path: str, opener: int, handle: int, flags: int, mode: int) -> Attributes | None:
         attributes = None
-        if owner == self._network.own:
+        if holder == self._network.own:
             attributes = self._holder.create(opener, handle, path, flags, mode)
         else:
             os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
-            placeholders.mark_file(path, owner)
+            placeholders.mark_file(path, holder)
+            self._holder.add_inode(os.lstat(path))
         if opener == self._network.own:
             node = self.created[handle] = self._nodes.at(path)
             node.lookups += 1
-            node.shown_inode = os.lstat(path).st_ino
+            info = os.lstat(path)
+            node.shown_inode = self._holder.inodes.shown(info.st_dev, info.st_ino)
         return attributes
 
-    def claim(self, owner: int, path: str) -> None:
+    def claim(self, holder: int, path: str) -> None:
         """Leaves a file that all members have to the one that will write it, unless another was first."""
         info = os.lstat(path)
-        if not stat.S_ISREG(info.st_mode) or placeholders.is_placeholder(info) or inode_of(info) in self._holder.versions:
+        is_claimed = placeholders.is_placeholder(info) or self._holder.inodes.of(info) in self._holder.versions
+        if is_claimed or not stat.S_ISREG(info.st_mode):
             return
-        is_own = owner == self._network.own
+        is_own = holder == self._network.own
         # An overlay may give the file another inode when it is opened for writing.
         os.close(os.open(path, os.O_WRONLY if is_own else os.O_WRONLY | os.O_TRUNC))
         if is_own:
             # The new ctime keeps a restored file in backups and results, although the others have replaced their copies.
             os.chmod(path, stat.S_IMODE(info.st_mode))
-            self._holder.mark_changed(inode_of(os.lstat(path)))
+            self._holder.mark_changed(self._holder.inodes.of(os.lstat(path)))
         else:
-            placeholders.mark_file(path, owner)
+            placeholders.mark_file(path, holder)
 
-    def make_folder(self, owner: int, path: str, mode: int) -> None:
-        os.mkdir(path, mode if owner == self._network.own else placeholders.marked_folder_mode(mode))
+    def make_folder(self, holder: int, path: str, mode: int) -> None:
+        os.mkdir(path, mode if holder == self._network.own else placeholders.marked_folder_mode(mode))
+        self._holder.add_inode(os.lstat(path))
 
-    def make_link(self, owner: int, path: str, target: str) -> None:
+    def make_link(self, holder: int, path: str, target: str) -> None:
         os.symlink(target, path)
-        if owner != self._network.own:
+        self._holder.add_inode(os.lstat(path))
+        if holder != self._network.own:
             placeholders.mark_link(path)
 
     def make_special(self, _: int, path: str, mode: int) -> None:
@@ -102,11 +127,12 @@ class Replica:
         if not stat.S_ISFIFO(mode) and not stat.S_ISSOCK(mode):
             raise failure(errno.EPERM)
         os.mknod(path, mode)
+        self._holder.add_inode(os.lstat(path))
 
     def link(self, _: int, path: str, new: str) -> None:
         os.link(path, new, follow_symlinks=False)
 
-    def rename(self, _: int, path: str, new: str, may_replace: bool) -> None:
+    def rename(self, _: int, path: str, new: str, may_replace: bool, renamer: int) -> None:
         if not may_replace and os.path.lexists(new):
             raise failure(errno.EEXIST)
         is_folder = stat.S_ISDIR(os.lstat(path).st_mode)
@@ -115,7 +141,7 @@ class Replica:
         _move(path, new)
         # Nothing happens if both are names of one file.
         if not os.path.lexists(path):
-            self._nodes.move(path, new, is_folder)
+            self._nodes.move(path, new, is_folder, renamer == self._network.own)
 
     def unlink(self, _: int, path: str) -> None:
         os.unlink(path)
@@ -126,14 +152,14 @@ class Replica:
         os.rmdir(path)
         self._nodes.remove(path)
 
-    def clear(self, owner: int, path: str) -> None:
+    def clear(self, holder: int, path: str) -> None:
         """Removes whatever is at the path."""
         if _is_folder(path):
             for name in os.listdir(path):
-                self.clear(owner, f"{path}/{name}")
-            self.rmdir(owner, path)
+                self.clear(holder, f"{path}/{name}")
+            self.rmdir(holder, path)
         elif os.path.lexists(path):
-            self.unlink(owner, path)
+            self.unlink(holder, path)
 
     def _clear_bytecode(self, path: str) -> None:
         """The program that has emptied this directory did not see this member's bytecode."""

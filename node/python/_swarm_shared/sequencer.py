@@ -8,10 +8,9 @@ import stat
 from collections.abc import Iterator
 from typing import Any
 
-from .attributes import inode_of
 from .holder import Holder
 from .network import Network
-from .replica import paths_of
+from .replica import Replica, paths_of
 from .roots import Roots
 
 
@@ -23,22 +22,24 @@ class Sequencer:
         # Where a new member's disk differs from the lead's: whole trees, and paths with other attributes.
         self._replaced: set[str] = set()
         self._changed: set[str] = set(roots.folders)
-        network.handlers.update(order=self._order, join=self._join)
+        network.offer(self.order, self.join)
 
-    def _order(self, caller: int, name: str, owner: int, path: str, *args: Any) -> Any:
+    def order(self, caller: int, name: str, holder: int, path: str, *args: Any) -> Any:
         """The members' outcomes differ only for what a setup script has made on some of them."""
         if name == "claim" and self._is_locked(path):
-            owner = self._network.own
-        self._network.applied += 1
-        calls = {member: self._network.call(member, "apply", name, owner, path, *args) for member in self.members}
+            holder = self._network.own
+        number = self._network.applied = self._network.applied + 1
+        calls = {member: self._network.call(member, Replica.apply, name, holder, path, *args) for member in self.members}
         if self._may_grow and not calls[self._network.own].error:
             outermost = [each for each in paths_of(name, path, *args) if not self._is_replaced(each)]
             (self._changed if name == "change" else self._replaced).update(outermost)
         for call in calls.values():
             call.wait()
-        return calls[owner if name == "create" else caller].result()
+        for member in self.members:
+            self._network.call(member, Network.settle, number)
+        return calls[holder if name == "create" else caller].result()
 
-    def _join(self, caller: int) -> None:
+    def join(self, caller: int) -> None:
         """In such a job, the lead has the content of all files."""
         self.members[caller] = None
         changes: list[tuple[Any, ...]] = []
@@ -46,7 +47,8 @@ class Sequencer:
             if not self._is_replaced(os.path.dirname(path)):
                 changes += [("clear", path), *self._copy_of(path)]
         changes += [_attributes_of(path) for path in self._changed if not self._is_replaced(path)]
-        calls = [self._network.call(caller, "apply", name, self._network.own, *args) for name, *args in changes]
+        calls = [self._network.call(caller, Replica.apply, name, self._network.own, *args) for name, *args in changes]
+        self._network.call(caller, Network.settle, self._network.settled)
         for call in calls:
             call.wait()
 
@@ -72,7 +74,7 @@ class Sequencer:
     def _is_locked(self, path: str) -> bool:
         """The lead has the locks on files that all members have. Such a file must stay with its locks."""
         with contextlib.suppress(OSError):
-            return self._holder.has_locks(inode_of(os.lstat(path)))
+            return self._holder.has_locks(self._holder.inodes.of(os.lstat(path)))
         return False
 
 

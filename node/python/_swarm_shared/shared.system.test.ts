@@ -1,11 +1,4 @@
-import test from 'ava'
-import { hasPrivilege } from '../../machine/privileged/capabilities.ts'
-import { fuseProblem } from '../../machine/privileged/mounts/attach.ts'
-import { withMembers } from './_members.ts'
-
-const it = hasPrivilege() && (await fuseProblem()) === undefined ? test.serial : test.serial.skip
-const NEEDS = '[needs root, FUSE]'
-const SEED = Number(process.env['SEED'] ?? 1)
+import { it, NEEDS, SEED, withMembers } from './_members.ts'
 
 for (const [where, keepsOnLead] of [
   ['with their writers', 'False'],
@@ -127,11 +120,11 @@ def work(member, number):
         with database: database.execute('insert into rows values (?)', [f'{number} {step} ' * 100])
         database.execute('select count(*) from rows').fetchall()
     database.close()
-together(work, members)
+together(work, members * 2)
 database = sqlite3.connect(members[2] / 'db')
 print(json.dumps([database.execute(query).fetchone()[0] for query in ('select count(distinct text) from rows', 'pragma integrity_check')]))
 `)
-    t.deepEqual(printed, [[120, 'ok']])
+    t.deepEqual(printed, [[240, 'ok']])
   })
 
 it(`${NEEDS} members that map one file keep each other's bytes within a page`, async (t) => {

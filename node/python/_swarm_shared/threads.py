@@ -9,7 +9,9 @@ from __future__ import annotations
 import contextlib
 import threading
 from collections.abc import Iterator
-from typing import Callable
+from typing import Callable, ParamSpec
+
+_P = ParamSpec("_P")
 
 LOCK = threading.Lock()
 
@@ -21,8 +23,8 @@ class _Reader(threading.local):
 _reader = _Reader()
 
 
-def in_background(work: Callable[..., None], *args: object) -> None:
-    threading.Thread(target=work, args=args, daemon=True).start()
+def in_background(work: Callable[_P, None], *args: _P.args, **kwargs: _P.kwargs) -> None:
+    threading.Thread(target=work, args=args, kwargs=kwargs, daemon=True).start()
 
 
 def serve(read: Callable[[], Iterator[Callable[[], None]]]) -> None:
