@@ -89,7 +89,7 @@ class Outside:
             self._others.add(experiments)
 
     def written(
-        self, area: str, onerror: Any = None, is_skipped: Callable[[str], bool] = lambda path: False
+        self, area: str, onerror: Any = None, is_skipped: Callable[[str], bool] = lambda path: False, onskip: Any = None
     ) -> Iterator[tuple[str, os.stat_result]]:
         """Like `changes.changed`. It leaves out all folders, so also those that only lead to a mount."""
         folder, layer = self.folders[area], ""
@@ -114,7 +114,7 @@ class Outside:
             # Programs also save results in `~/.cache`.
             return place != f"{folder}/.cache" and changes.is_cache(place)
 
-        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result, stays=stays)
+        yield from changes.changed(folder, "", layer, onerror, onskip, is_skipped=is_no_result, stays=stays)
 
     def measure(self, area: str, returned: Collection[str] = ()) -> list[dict[str, Any]]:
         """What a user could miss in an area, see `by_top`. `returned` has the paths that links have put into the result."""

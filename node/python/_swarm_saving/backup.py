@@ -142,7 +142,9 @@ class Backup:
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
-        left_out, folders = dict(inherited.left_out), scan.folders or {}
+        # A restart with such a file can be wrong, whatever the program then writes.
+        torn = dict.fromkeys(snapshot.unchecked - self.uploads.unchanged, True)
+        left_out, folders = {**inherited.left_out, **torn}, scan.folders or {}
         listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders={**folders})
         self._needed |= listed.keys()
         # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.

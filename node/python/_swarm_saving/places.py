@@ -12,6 +12,7 @@ from _swarm_files import changes, image, outside, prepared, ray_results, volumes
 from _swarm_files.aliases import Aliases
 from _swarm_files.placeholders import is_placeholder
 from _swarm_root import ROOT, WORK
+from _swarm_saving.closes import Closes
 
 
 class Mark(NamedTuple):
@@ -21,10 +22,12 @@ class Mark(NamedTuple):
     mtime_ns: int
     mode: int
     ctime_ns: int
+    # See `Closes`.
+    closes: int = 0
 
 
-def mark_of(info: os.stat_result) -> Mark:
-    return Mark(info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns)
+def mark_of(info: os.stat_result, closes: int = 0) -> Mark:
+    return Mark(info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns, closes)
 
 
 class Folder(NamedTuple):
@@ -38,7 +41,7 @@ class Scan(NamedTuple):
     marks: dict[str, Mark]
     # The uploads that are gone. A directory stands for everything in it.
     deleted: list[str]
-    # The parents of those files, and the empty directories that were made.
+    # The parents of those files, and the directories that were made or have another mode.
     folders: dict[str, Folder] | None = None
     # For each name of a file with several, the first of them.
     twins: dict[str, str] | None = None
@@ -46,6 +49,11 @@ class Scan(NamedTuple):
     @property
     def empty_folders(self) -> set[str]:
         return {path for path, folder in (self.folders or {}).items() if folder.is_empty}
+
+    @property
+    def folder_states(self) -> dict[str, Folder]:
+        """Without the times, which also change with files that are not saved."""
+        return {path: folder._replace(mtime_ns=0) for path, folder in (self.folders or {}).items()}
 
 
 class Places:
@@ -86,6 +94,7 @@ class Places:
         prefixes = {f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots}
         # The longest comes first, since an area may lie in another.
         self._prefixes = dict(sorted(prefixes.items(), key=lambda item: -len(item[0])))
+        self.closes = Closes()
         # Volumes are mounted before the saver starts.
         self._mounted = tuple(f"{place}/" for place in volumes.mount_points())
 
@@ -109,16 +118,23 @@ class Places:
         deleted = changes.deleted(self._work, self._sent, is_complete=True) if os.path.isdir(self._sent) else []
         skipped: dict[str, os.stat_result] = {}
         written = dict(self._written(skipped))
-        twins = _twins({**skipped, **written})
-        # An upload that has only got another name is saved too, so that both names return as one file.
-        written.update({path: skipped[path] for path in twins.keys() & skipped.keys()})
-        marks = {path: mark_of(info) for path, info in written.items()}
-        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, list(skipped)), twins)
+        # An upload that has only got another mode or a second name is saved too.
+        written.update({path: info for path, info in skipped.items() if stat.S_ISREG(info.st_mode)})
+        self._watch(written)
+        marks = {path: mark_of(info, self.closes.of(info)) for path, info in written.items()}
+        made = [path for path, info in skipped.items() if stat.S_ISDIR(info.st_mode)]
+        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, made), _twins(written))
+
+    def _watch(self, written: dict[str, os.stat_result]) -> None:
+        for path, info in {parent_of(path): (path, info) for path, info in written.items()}.values():
+            if self.closes.is_needed(self.place_of(path), info):
+                self.closes.watch(os.path.dirname(self.place_of(path)))
+        self.closes.update()
 
     def _folders(self, marks: dict[str, Mark], made: list[str]) -> dict[str, Folder]:
         empty = {path for path in made if _is_empty(self.place_of(path))}
         folders: dict[str, Folder] = {}
-        for path in (empty | folders_above({*empty, *marks})) - self._areas.keys():
+        for path in ({*made} | folders_above({*made, *marks})) - self._areas.keys():
             with contextlib.suppress(OSError):
                 info = os.lstat(self.place_of(path))
                 folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode) & ~stat.S_ISVTX, path in empty)
@@ -127,9 +143,11 @@ class Places:
     def marks_of(self, paths: set[str]) -> dict[str, Mark]:
         """The current marks of those files that still exist."""
         marks = {}
+        self.closes.update()
         for path in paths:
             with contextlib.suppress(OSError):
-                marks[path] = mark_of(os.lstat(self.place_of(path)))
+                info = os.lstat(self.place_of(path))
+                marks[path] = mark_of(info, self.closes.of(info))
         return marks
 
     def _in_work(self, name: str) -> str:
@@ -151,8 +169,14 @@ class Places:
 
     def _written_in(self, area: str) -> Iterator[tuple[str, os.stat_result]]:
         if self._outside and area in self._outside.folders:
-            return self._outside.written(area, is_skipped=lambda path: path == ".cache")
-        return image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
+            others: dict[str, os.stat_result] = {}
+            yield from self._outside.written(area, is_skipped=lambda path: path == ".cache", onskip=others.__setitem__)
+            # The sandbox has made `$TMPDIR`, and the directories that lead to its mounts.
+            for name, info in others.items():
+                if stat.S_ISDIR(info.st_mode) and name != outside.TMPDIR and _is_empty(self.place_of(f"{area}/{name}")):
+                    yield name, info
+        else:
+            yield from image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
 
 
 def parent_of(path: str) -> str:

@@ -18,6 +18,7 @@ from typing import Any, Callable, NamedTuple
 from _swarm_saving import index
 from _swarm_saving.backup import Backup
 from _swarm_saving.barrier import FIRST_STEP, Abandoned, Barrier, Gone
+from _swarm_saving.checksums import Checksums
 from _swarm_saving.groups import is_log
 from _swarm_saving.history import History
 from _swarm_saving.member import Member
@@ -72,6 +73,7 @@ class Saver:
         # Only this thread yields to the program: a pause must not wait for a core.
         self._uploader = ThreadPoolExecutor(1, initializer=os.nice, initargs=(19,))
         self._failures: Counter[str] = Counter()
+        self._checksums = Checksums(places)
         self._mapped: set[str] = set()
         self._activity: dict[str, bool] = {}
         # How often files have changed within the moment since the last backup, on any member and on this one.
@@ -159,7 +161,7 @@ class Saver:
         may_pause = self._misses >= _MISSES_BEFORE_PAUSE and (is_urgent or all(state["may_pause"] for state in states))
         # A signal for a stopped process may reach any of its threads.
         pauses = may_pause and not self._member.every_s and self._own_misses > 0 and self.moments.phase == Phase.RUNNING
-        with Snapshot(self._places, self._failures) as snapshot:
+        with Snapshot(self._places, self._failures, self._checksums) as snapshot:
             with self._pauses.pause() if pauses else contextlib.nullcontext():
                 capture = self._capture(now, snapshot, is_urgent, pauses, size != self._saved_size)
             self._report_activity()
@@ -198,7 +200,7 @@ class Saver:
             of_first = {twins[path]: writer for path, writer in writers.items() if path in twins}
             writers.update({path: of_first[first] for path, first in twins.items() if first in of_first})
         appended = {path for path in writers.keys() & changed.keys() if writers[path].only_grows}
-        growing = Growing(self._places, set() if self._member.peer else appended)
+        growing = Growing(self._places, set() if self._member.peer else appended, self._checksums)
         scan.marks.update(growing.marks)
         changed.update(growing.marks)
         # A file that was finished since the scan must not look as if it was closed first and rewritten later.
@@ -209,10 +211,13 @@ class Saver:
         has_changes = any(are_logs_due or not is_log(path) for path in changed) or (are_logs_due and bool(self._mapped))
         has_changes |= self.moments.has_finished_files()
         has_deletions = scan.deleted != saved.deleted or not saved.marks.keys() <= scan.marks.keys()
+        has_other_folders = scan.empty_folders != saved.empty_folders or (
+            are_logs_due and scan.folder_states != saved.folder_states
+        )
         own = {
             **self.moments.report(saved, changed),
             "number": self._member.number,
-            "is_new": has_changes or has_deletions or is_resized or scan.empty_folders != saved.empty_folders,
+            "is_new": has_changes or has_deletions or is_resized or has_other_folders,
             "is_blank": not self._member.is_lead and self._history.is_blank(),
             "obsolete": self.backup.obsolete(scan.marks),
         }
@@ -237,10 +242,10 @@ class Saver:
         with contextlib.suppress(Changed):
             snapshot.hold(marks, [path for path, mark in marks.items() if uploads.marks.get(path) != mark], writers)
             again = self._scan()
-            again.marks.update(growing.only_grown(again.marks))
+            again.marks.update(growing.grown(again.marks))
             # It does not matter how an unfinished file goes on.
             is_same = {path: mark for path, mark in again.marks.items() if path not in verdict.left_out} == marks
-            is_same &= again.empty_folders == scan.empty_folders
+            is_same &= again.folder_states == scan.folder_states
             if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
                 return Capture(scan, verdict, "")
         return Capture(scan, verdict, _CHANGING)

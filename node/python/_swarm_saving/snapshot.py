@@ -17,24 +17,19 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
-from typing import Callable
 
+from _swarm_saving.checksums import BLOCK_BYTES, Checksums, Read
 from _swarm_saving.pause import MAX_PAUSE_S
 from _swarm_saving.places import Mark, Places
 from _swarm_saving.sparse import Pieces, pieces_of
-from _swarm_saving.writers import Writer
+from _swarm_saving.writers import Writer, refuses_lease
 
 SMALL_BYTES = 16 << 20
-BLOCK_BYTES = 1 << 20
 _MAX_COPIED_BYTES = 64 << 20
 _MAX_MAPPED_BYTES = 256 << 20
 _MAX_HELD_FILES = 1000
 _MAX_DISK_SHARE = 0.25
-_SAMPLES, _SAMPLE_BYTES = 16, 1024
 _MAX_READINGS = 100
-
-# Takes a number of bytes and an offset.
-Read = Callable[[int, int], bytes]
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
@@ -44,24 +39,26 @@ class Changed(Exception):
 
 
 class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
-    def __init__(self, places: Places, failures: Counter[str]) -> None:
+    def __init__(self, places: Places, failures: Counter[str], checksums: Checksums) -> None:
         """`failures` counts for each file how often it changed before it was read."""
         super().__init__()
         self.marks: dict[str, Mark] = {}
         self.links: dict[str, str] = {}
         # Only of the files that have holes.
         self.pieces: dict[str, Pieces] = {}
-        self._places, self._failures = places, failures
+        # The mapped files that are too large to copy. Nothing shows whether they change after the moment.
+        self.unchecked: set[str] = set()
+        self._places, self._failures, self._checksums = places, failures, checksums
         self._copied_bytes = 0
         self._copies = self.enter_context(tempfile.TemporaryFile(dir=places.scratch))
         self._offsets: dict[str, int] = {}
         self._descriptors: dict[str, int] = {}
-        self._samples: dict[str, bytes] = {}
+        self._writers: dict[str, Writer] = {}
         self._errors: dict[str, OSError] = {}
 
     def hold(self, marks: dict[str, Mark], new: list[str], writers: dict[str, Writer]) -> None:
         """Called within the moment, with the files that are not stored yet."""
-        self.marks = marks
+        self.marks, self._writers = marks, writers
         deadline = time.monotonic() + MAX_PAUSE_S / 2
         for count, path in enumerate(
             sorted(new, key=lambda each: (marks[each].size <= SMALL_BYTES, -marks[each].ctime_ns))
@@ -69,7 +66,7 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
             try:
                 if stat.S_ISLNK(marks[path].mode):
                     self.links[path] = os.readlink(self._places.place_of(path))
-                elif count < _MAX_HELD_FILES or path in writers or self._failures[path]:
+                elif count < _MAX_HELD_FILES or path in writers or path in self._checksums or self._failures[path]:
                     self._hold(path, writers.get(path, Writer()), deadline)
             except FileNotFoundError as error:
                 raise Changed(path) from error
@@ -96,6 +93,8 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
         is_appended = writer.flags & os.O_APPEND
         if size > SMALL_BYTES and (pieces := pieces_of(descriptor, size)) != [(0, size)]:
             self.pieces[path] = pieces
+        elif writer.only_grows or path in self._checksums:
+            self._checksums.extend(path, size)
         if self._failures[path] > 1 or (writer.is_mapped and self.data_bytes(path) <= _MAX_MAPPED_BYTES):
             self._copy(path, deadline)
             # No time shows a write to mapped memory, so only a second reading does.
@@ -106,8 +105,15 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
                 raise Changed(path)
         elif size <= SMALL_BYTES and self._copied_bytes < _MAX_COPIED_BYTES and not is_appended:
             self._copy(path)
-        elif is_appended or not (writer.flags & os.O_RDWR or writer.is_database):
-            self._samples[path] = _samples(descriptor, size)
+        elif writer.is_mapped:
+            self.unchecked.add(path)
+        # The moment lets such a file grow.
+        if writer.only_grows and path in self._offsets and path not in self.pieces:
+            if not self._checksums.confirm(path, self._read_copy(path), size):
+                raise Changed(path)
+
+    def _read_copy(self, path: str) -> Read:
+        return lambda count, at: os.pread(self._copies.fileno(), count, self._offsets[path] + at)
 
     def copy_restless(self) -> None:
         """Called right after the moment. A local copy is much faster than an upload."""
@@ -122,19 +128,30 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
         if path in self._errors:
             raise self._errors[path]
         if path in self._offsets:
-            yield lambda count, at: os.pread(self._copies.fileno(), count, self._offsets[path] + at)
+            yield self._read_copy(path)
             return
         descriptor = os.dup(self._descriptors[path]) if path in self._descriptors else self._open(path)
         try:
             # An upload must send as many bytes as it has announced.
             yield lambda count, at: os.pread(descriptor, count, at).ljust(count, b"\0")
-            mark, now = self.marks[path], os.fstat(descriptor)
-            has_grown = now.st_size > mark.size and self._samples.get(path) == _samples(descriptor, mark.size)
-            if (now.st_size, now.st_mtime_ns) != (mark.size, mark.mtime_ns) and not has_grown:
-                self._failures[path] += 1
-                raise Changed(path)
+            self._check(path, descriptor)
         finally:
             os.close(descriptor)
+
+    def _check(self, path: str, descriptor: int) -> None:
+        mark, now, place, closes = self.marks[path], os.fstat(descriptor), self._places.place_of(path), self._places.closes
+        if now.st_size > mark.size and path not in self.pieces:
+            # The first growth of a file that was closed in the moment only starts its checksum.
+            is_followed = path in self._checksums
+            if self._checksums.confirm(path, lambda count, at: os.pread(descriptor, count, at), mark.size):
+                return
+            self._failures[path] += is_followed
+            raise Changed(path)
+        may_be_mapped = closes.is_needed(place, now) and path not in self._writers and refuses_lease(place)
+        closes.update()
+        if may_be_mapped or (now.st_size, now.st_mtime_ns, closes.of(now)) != (mark.size, mark.mtime_ns, mark.closes):
+            self._failures[path] += 1
+            raise Changed(path)
 
     def _open(self, path: str) -> int:
         try:
@@ -158,35 +175,17 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
 class Growing:
     """Files that are being appended to, as they were at one instant. It has none if they never rest for that long."""
 
-    def __init__(self, places: Places, paths: set[str]) -> None:
-        self._places = places
+    def __init__(self, places: Places, paths: set[str], checksums: Checksums) -> None:
         self.marks: dict[str, Mark] = {}
         for _ in range(_MAX_READINGS):
             marks = places.marks_of(paths)
-            self._samples = {path: self._sample(path, mark.size) for path, mark in marks.items()}
+            for path, mark in marks.items():
+                checksums.extend(path, mark.size)
             # Two equal readings enclose the instant.
             if places.marks_of(paths) == marks:
                 self.marks = marks
                 break
 
-    def only_grown(self, later: dict[str, Mark]) -> dict[str, Mark]:
-        """The earlier marks of the files that have grown since, and were not written anew."""
-        return {
-            path: mark
-            for path, mark in self.marks.items()
-            if 0 < mark.size < later.get(path, mark).size and self._sample(path, mark.size) == self._samples[path]
-        }
-
-    def _sample(self, path: str, size: int) -> bytes:
-        try:
-            with open(os.open(self._places.place_of(path), os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as file:
-                return _samples(file.fileno(), size)
-        except OSError:
-            # The snapshot reports a file that is gone or unreadable.
-            return b""
-
-
-def _samples(descriptor: int, size: int) -> bytes:
-    """Pieces from the first byte to the last, which tell a file that has grown from one that was written anew."""
-    count = min(size, _SAMPLE_BYTES)
-    return b"".join(os.pread(descriptor, count, (size - count) * number // _SAMPLES) for number in range(_SAMPLES + 1))
+    def grown(self, later: dict[str, Mark]) -> dict[str, Mark]:
+        """The earlier marks of the files that have grown since. The snapshot checks that they have only grown."""
+        return {path: mark for path, mark in self.marks.items() if 0 < mark.size < later.get(path, mark).size}

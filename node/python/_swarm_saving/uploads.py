@@ -16,10 +16,11 @@ from typing import BinaryIO, NamedTuple, cast
 
 from _swarm_root import unplaced
 from _swarm_saving import index
+from _swarm_saving.checksums import Read, crc_of
 from _swarm_saving.index import Entry, Part, parts_of
 from _swarm_saving.member import Member
 from _swarm_saving.places import Mark
-from _swarm_saving.snapshot import BLOCK_BYTES, SMALL_BYTES, Read, Snapshot
+from _swarm_saving.snapshot import SMALL_BYTES, Snapshot
 from _swarm_saving.sparse import without_holes
 from swarm import storage
 
@@ -50,6 +51,8 @@ class Uploads:
         # The sizes of the objects that this member uses.
         self.sizes: dict[str, int] = {}
         self.used_bytes = self.sent_bytes = 0
+        # The files that had the same content in their last two uploads.
+        self.unchanged: set[str] = set()
         self._stale: set[str] = set()
         self._by_time: dict[tuple[int, int], Entry] = {}
         self._pack, self._pack_key = bytearray(), self._next_key(PACK)
@@ -70,6 +73,7 @@ class Uploads:
 
     def keep_only(self, paths: Iterable[str]) -> None:
         self.entries = {path: self.entries[path] for path in paths if path in self.entries}
+        self.unchanged &= self.entries.keys()
         self.marks = {path: mark for path, mark in self.marks.items() if path in self.entries}
 
     def remove(self, keys: Iterable[str]) -> None:
@@ -100,8 +104,8 @@ class Uploads:
             while len(parts) > 1 and parts[-1][2] <= 2 * (mark.size - size):
                 size -= parts.pop()[2]
         with snapshot.reading(path) as read:
-            crc = _crc(read, 0, size, 0)
-            return Prefix(parts, size, crc) if _crc(read, size, base["size"], crc) == base["crc"] else nothing
+            crc = crc_of(read, 0, size, 0)
+            return Prefix(parts, size, crc) if crc_of(read, size, base["size"], crc) == base["crc"] else nothing
 
     def put(self, path: str, snapshot: Snapshot, prefix: Prefix, may_pack: bool) -> None:
         mark = snapshot.marks[path]
@@ -130,6 +134,10 @@ class Uploads:
             entry.update(
                 {"key": parts[0][0]} if is_whole else {"parts": parts}, size=mark.size, mode=mark.mode & 0o777, crc=crc
             )
+        if entry.get("crc") == self.entries.get(path, {}).get("crc"):
+            self.unchanged.add(path)
+        else:
+            self.unchanged.discard(path)
         self.entries[path], self.marks[path] = entry, mark
 
     def put_object(self, body: io.IOBase) -> Part:
@@ -180,9 +188,3 @@ class _Rest(io.RawIOBase):
         self._at += len(data)
         self.crc = zlib.crc32(data, self.crc)
         return data
-
-
-def _crc(read: Read, start: int, end: int, crc: int) -> int:
-    for at in range(start, end, BLOCK_BYTES):
-        crc = zlib.crc32(read(min(BLOCK_BYTES, end - at), at), crc)
-    return crc

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from _swarm_files import image
+from _swarm_saving.closes import file_system_of
 from _swarm_saving.places import Mark, Places
 
 _SQLITE_HEADER = b"SQLite format 3\0"
@@ -22,7 +23,6 @@ _SHARED_MAPPING = re.compile(rb" rw.s \S+ \S+ \S+ +(/.*)")
 _TAIL_BYTES = 4096
 # NFS, CIFS and SMB2, as `statfs` names them.
 _NETWORK_FILE_SYSTEMS = (0x6969, 0xFF534D42, 0xFE534D42)
-_STATFS_BYTES = 256
 _LIBC = ctypes.CDLL(None)
 
 # The kernel sends this when a writer waits for a lease, and by default it ends the process.
@@ -75,7 +75,7 @@ def find_writers(places: Places, active: dict[str, Mark]) -> dict[str, Writer]:
     for path, mark in active.items():
         # A writer that is still truncating a file has no descriptor yet.
         may_be_hidden = mark.size == 0 and stat.S_ISREG(mark.mode)
-        if path in writers or (may_be_hidden and _refuses_lease(places.place_of(path))):
+        if path in writers or (may_be_hidden and refuses_lease(places.place_of(path))):
             writers.setdefault(path, Writer()).is_database = _is_database(places.place_of(path))
     return writers
 
@@ -115,20 +115,15 @@ def _read(place: str, size: int = -1) -> bytes:
         return file.read(size)
 
 
-def _refuses_lease(place: str) -> bool:
+def refuses_lease(place: str) -> bool:
     """The kernel grants a read lease only if nobody has the file open for writing."""
     try:
         with open(os.open(place, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
             fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
     except OSError as error:
-        return isinstance(error, BlockingIOError) and not _is_on_network(place)
+        # A network file system refuses a lease whenever its server has not delegated the file.
+        return isinstance(error, BlockingIOError) and file_system_of(place) not in _NETWORK_FILE_SYSTEMS
     return False
-
-
-def _is_on_network(place: str) -> bool:
-    """A network file system refuses a lease whenever its server has not delegated the file. Python has no `statfs`."""
-    result = ctypes.create_string_buffer(_STATFS_BYTES)
-    return _LIBC.statfs(os.fsencode(place), result) == 0 and struct.unpack_from("I", result)[0] in _NETWORK_FILE_SYSTEMS
 
 
 def _is_database(place: str) -> bool:

@@ -94,7 +94,7 @@ export class Reconciler {
     }
 
     const lost = directoriesOf(findNotRestored(folders))
-    const reason = `files in ${lost} were in no backup when the job restarted, and were not written again`
+    const reason = `files in ${lost} were missing or torn in the backup from which the job restarted`
     if (lost !== '' && rows[0] !== undefined && !dropped.some((each) => each.reason === reason)) {
       const members = Object.values(job.gangs).flatMap((gang) => gang.members)
       const { peer, name } = members.find((each) => each.peer === job.loss?.peer) ?? rows[0]
