@@ -112,17 +112,18 @@ for (const [what, program, member, exitCode, isSeparate] of [
 ] as const)
   test(what, async (t) => t.like(await run(t, program, member), { exitCode, isSeparate }))
 
-for (const [what, program, member, warning] of [
-  ['Lightning without a group', LIGHTNING, {}, /^swarm: each provider trains a separate model.*`num_nodes`.*\n$/],
-  ['Accelerate without a group', `${ACCELERATE}; PartialState._shared_state["a"] = 1`, {}, /^swarm: .*`torchrun`.*\n$/],
-  ['Accelerate that is only imported', ACCELERATE, {}, /^$/],
-  ['Lightning with a group', `${LIGHTNING}; ${JOIN}`, { port: 20_050 }, /^$/],
-  ['independent Lightning', LIGHTNING, { env: { WORLD_SIZE: '1' } }, /^$/]
+for (const [what, program, member, exitCode, advice] of [
+  ['Lightning without a group stops', LIGHTNING, {}, 125, 'num_nodes'],
+  ['so does Accelerate', `${ACCELERATE}; PartialState._shared_state["a"] = 1`, {}, 125, 'torchrun'],
+  ['a job that is not strict is only warned', LIGHTNING, { features: [] as string[] }, 0, 'num_nodes'],
+  ['Accelerate that is only imported goes on', ACCELERATE, {}, 0, undefined],
+  ['so does Lightning with a group', `${LIGHTNING}; ${JOIN}`, { port: 20_050 }, 0, undefined],
+  ['so does independent Lightning', LIGHTNING, { env: { WORLD_SIZE: '1' } }, 0, undefined]
 ] as const)
-  test(`the warning about separate models: ${what}`, async (t) => {
-    const { exitCode, error } = await run(t, `${program}; ${STEP}; ${STEP}`, member)
-    t.is(exitCode, 0)
-    t.regex(error, warning)
+  test(`separate models: ${what}`, async (t) => {
+    const { error, ...ended } = await run(t, `${program}; ${STEP}; ${STEP}`, member)
+    t.like(ended, { exitCode })
+    t.is(/^swarm: each provider trains a separate model.*`(num_nodes|torchrun)`/m.exec(error)?.[1], advice)
   })
 
 test('from outside, a group counts unless its Slurm step has asked for fewer nodes', async (t) => {

@@ -33,7 +33,7 @@ const SRUN_PORT = 20_062
 
 /**
  * `started`: a group exists. `working`: it begins its work, so the members must be connected by now. `confined`: it has
- * ranks on this member only, although its launcher had the others too.
+ * ranks on this member only, although its launcher had the others too, or a library for several members trains without one.
  */
 const GroupEvent = z.object({ event: z.enum(['started', 'working', 'confined']) })
 

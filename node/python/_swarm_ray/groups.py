@@ -93,10 +93,10 @@ def _check_step(*_: object) -> None:
     if total.counts():
         total.check_training(distributed.get_world_size() if has_group else 1)
     elif not has_group and os.environ.get("SWARM_NODE_RANK") == os.environ.get("LOCAL_RANK", "0") == "0":
-        _warn_without_group()
+        _stop_separate_models()
 
 
-def _warn_without_group() -> None:
+def _stop_separate_models() -> None:
     """A program that uses no library for distributed training does its own share on purpose."""
     state = getattr(sys.modules.get("accelerate.state"), "PartialState", None)
     if any(name in sys.modules for name in _LIGHTNING):
@@ -107,3 +107,5 @@ def _warn_without_group() -> None:
         return
     text = f"swarm: each provider trains a separate model. For multi-node training, {advice}."
     print(text, "If this is intended, pass --env WORLD_SIZE=1", file=sys.stderr, flush=True)
+    if tell("confined").get("mustStop"):
+        stop("the training is stopped")
