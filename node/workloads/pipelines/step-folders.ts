@@ -1,7 +1,9 @@
 /** Manages the steps' result directories. Each is named after its step, and holds only the result of the latest run. */
 import { existsSync } from 'node:fs'
-import { readdir, rm, rmdir } from 'node:fs/promises'
-import { join, relative } from 'node:path'
+import { mkdir, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises'
+import { dirname, join, relative } from 'node:path'
+import { StepPhase } from '../../../protocol/steps/order.ts'
+import { RESULT_MARK } from '../../files/archive/git-ignored.ts'
 import { LOG_NAME } from '../../files/transfer/job-files.ts'
 import type { JobResult } from '../../jobs/job.ts'
 import { ALL_RESULTS, backupPrefixOf } from '../maps/results/result-folder.ts'
@@ -75,10 +77,16 @@ export class StepFolders {
     )
   }
 
-  /** Deletes a job step's last result, and backs up any files that the user has changed. @returns warnings */
+  /**
+   * Empties a job step's directory. Its last result is set aside until it has a new one, and files that the user has
+   * changed are backed up.
+   * @returns warnings
+   */
   async clear({ name, output }: Pick<SavedStep, 'name' | 'output'>): Promise<string[]> {
     const manifest = this.#manifestOf(name)
     const folders = [...manifest.files].flatMap(([file, { owner }]) => (owner === FOLDER_OWNER ? file : []))
+    // Otherwise these are the files of a run that failed since.
+    if (!this.#asideOf(name).isRecorded) await this.#setAside(name, manifest)
     for (const [file, { owner }] of manifest.files) if (owner !== FOLDER_OWNER) await manifest.discard(file)
     for (const folder of folders.toSorted().toReversed())
       await rmdir(manifest.pathOf(folder)).catch(async () => {
@@ -94,6 +102,37 @@ export class StepFolders {
       }
     await rm(this.#manifestPath(name), { force: true })
     return warnings
+  }
+
+  /**
+   * Call it when a job step has ended. If it is done, this deletes the result that `clear` has set aside.
+   * @returns warnings
+   */
+  async finish({ name, phase }: SavedStep): Promise<string[]> {
+    const aside = this.#asideOf(name)
+    const folder = aside.pathOf('.')
+    if (!aside.isRecorded) return []
+    if (phase !== StepPhase.done) return [`the last result of ${name} is kept in ${folder}`]
+    for (const file of aside.files.keys()) await aside.discard(file)
+    await rm(aside.pathOf('.gitignore'), { force: true })
+    await rmdir(folder).catch(() => {})
+    await rm(this.#asidePath(name))
+    return aside.warnings
+  }
+
+  async #setAside(step: string, manifest: WrittenFiles): Promise<void> {
+    const files = [...manifest.files].filter(([file, { owner }]) => owner !== FOLDER_OWNER && manifest.isIntact(file))
+    if (files.every(([, { owner }]) => owner === LOG_OWNER)) return
+    const aside = this.#asideOf(step)
+    for (const [file] of files) {
+      // It is from a pipeline of this name that was removed.
+      if (aside.isTaken(file)) await aside.moveToBackup(file)
+      await mkdir(dirname(aside.pathOf(file)), { recursive: true })
+      await rename(manifest.pathOf(file), aside.pathOf(file))
+      aside.adopt(file)
+    }
+    await writeFile(aside.pathOf('.gitignore'), RESULT_MARK)
+    await aside.save()
   }
 
   /**
@@ -118,6 +157,15 @@ export class StepFolders {
       folder: this.#output,
       earlier: backupPrefixOf(this.#output)
     })
+  }
+
+  #asideOf(step: string): WrittenFiles {
+    const earlier = backupPrefixOf(this.#output)
+    return new WrittenFiles({ record: this.#asidePath(step), folder: `${earlier}-of-${step}`, earlier })
+  }
+
+  #asidePath(step: string): string {
+    return join(this.#dir, 'aside', step)
   }
 
   #manifestPath(step: string): string {

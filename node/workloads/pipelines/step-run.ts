@@ -204,6 +204,8 @@ export class StepRun implements Run<StepsView> {
       // If recording fails, as on a full disk, the next run backs the result up instead of deleting it.
       if (!wasInterrupted(view.outcome)) await this.#options.folders.record(name, result).catch(() => {})
       await this.#warn((await jobWarnings(this.#options.node, job)).map((warning) => `${name}: ${warning}`))
+      const ended = afterJob(this.#step(name), view, result)
+      if (ended.phase !== StepPhase.waiting) await this.#warn(await this.#options.folders.finish(ended).catch(() => []))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {
       if (signal.aborted || isStopping(error)) return

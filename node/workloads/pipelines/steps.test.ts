@@ -297,6 +297,38 @@ test('the retry of a step whose provider left keeps what the step had saved', as
   t.deepEqual(globSync('**/checkpoint', { cwd: top }), ['results/earlier-1/train/amber/checkpoint'])
 })
 
+test('a repeated step keeps its last result until it has a new one', async (t) => {
+  const { top, node, begin, until, end, write } = setUp(t)
+  const folder = join(top, 'results/train/amber')
+  Object.assign(node, {
+    result: async () => ({ log: join(folder, '../log.txt'), providers: [{ folder, reason: '' }] })
+  })
+  const models = (): string[][] =>
+    globSync('results/**/model', { cwd: top })
+      .sort()
+      .map((file) => [file, readFileSync(join(top, file), 'utf8')])
+  let jobs = 0
+  const run = async (model: string, phase: 'done' | 'failed'): Promise<string> => {
+    write('train.py', model)
+    await begin('train')
+    await until('running', ++jobs)
+    mkdirSync(folder)
+    writeFileSync(join(folder, 'model'), model)
+    end('train', phase === 'done' ? 'succeeded' : 'failed')
+    return (await until(phase)).warnings?.join() ?? ''
+  }
+  await run('first', 'done')
+  for (const model of ['broken', 'still broken']) {
+    t.regex(await run(model, 'failed'), /the last result of train is kept in .*earlier-of-train/)
+    t.deepEqual(models(), [
+      ['results/earlier-of-train/train/amber/model', 'first'],
+      ['results/train/amber/model', model]
+    ])
+  }
+  t.is(await run('second', 'done'), '')
+  t.deepEqual([models(), readdirSync(join(top, 'results'))], [[['results/train/amber/model', 'second']], ['train']])
+})
+
 test('the retry of a step that left only a log keeps it without a warning', async (t) => {
   const { top, begin, until, end } = setUp(t)
   await begin('train')
