@@ -8,9 +8,10 @@ import { readJsonSync } from '../../core/text/json.ts'
 import type { Included } from '../../files/archive/include/included.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
 import { parentsOf, stampOf, statOf, versionOf } from '../../files/tree/disk.ts'
+import { hasSettled } from '../../files/tree/settled.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { readLedger, writersOf } from './ledger.ts'
-import { type JobRecord, recentJobs, recordsFolder, removeExpired, rootOf } from './record.ts'
+import { type JobRecord, readRecord, recentJobs, recordsFolder, removeExpired, rootOf } from './record.ts'
 
 /** A submission must not wait for checkpoints to be read. */
 const MAX_READ_BYTES = 16 << 20
@@ -42,7 +43,9 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
   const { paths, large } = upload.included
   const options = { ...upload, included: { paths, large: [] }, maxEntries: Infinity, isListing: true }
   const { entries } = await selectEntries(project, options)
-  const earlier = readBaseline(dataDir, recentJobs(dataDir, project).find((other) => other !== job) ?? job)
+  const earlierJob = recentJobs(dataDir, project).find((other) => other !== job) ?? job
+  const earlier = readBaseline(dataDir, earlierJob)
+  const earlierAt = readRecord(dataDir, earlierJob)?.submittedAt ?? 0
   const baseline = new Map<string, Sent>()
   const pause = pacer()
   for (const entry of entries) {
@@ -53,7 +56,7 @@ export async function writeBaseline(dataDir: string, record: JobRecord, upload: 
     const stamp = stampOf(info)
     const { mode } = info
     const known = earlier.get(path)
-    if (known?.stamp === stamp) baseline.set(path, { ...known, mode })
+    if (known?.stamp === stamp && hasSettled(info.ctimeMs, earlierAt)) baseline.set(path, { ...known, mode })
     else if (!info.isDirectory() && (info.size > MAX_READ_BYTES || large.some((dataset) => isWithin(path, dataset))))
       baseline.set(path, { stamp, mode })
     else {

@@ -4,7 +4,8 @@ import { mkdir, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
-import { createSettledCheck, stampOf } from '../../files/archive/pack-cache.ts'
+import { stampOf } from '../../files/archive/pack-cache.ts'
+import { createSettledCheck } from '../../files/tree/settled.ts'
 
 export class KnownDigests {
   readonly #file: string

@@ -3,7 +3,7 @@
  * archive is stored either in full, as a base, or as a patch with only the parts that its base lacks.
  */
 import { randomUUID } from 'node:crypto'
-import { closeSync, linkSync, openSync, readSync, rmSync, type Stats, statfsSync } from 'node:fs'
+import { closeSync, linkSync, openSync, readSync, rmSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Blob } from '../../../protocol/messages/messages.ts'
@@ -15,14 +15,6 @@ import { damagedError, type Run } from './patch/patch-file.ts'
 const MAX_DIRECTORIES = 4
 const CACHE_TTL_MS = 3_600_000
 const CHUNK_BYTES = 1 << 20
-
-/**
- * A file modified less than this long before it was read can change again without getting a new timestamp: within one
- * clock tick (git's "racy" files), or through a memory map until the kernel writes the page back, after about 35 s.
- */
-export const SETTLE_MS = 60_000
-/** ext4, XFS, Btrfs, ZFS, F2FS and overlayfs. Others have no real ctime, another machine's clock, or cached attributes. */
-const RELIABLE_FS_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x794c7630]
 
 /** A group of consecutive archive entries that are compressed together. */
 export interface PackedGroup extends Run, ListedGroup {
@@ -47,30 +39,6 @@ export interface Found {
  */
 export function stampOf({ dev, ino, mode, size, mtimeMs, ctimeMs }: Stats): string {
   return `${dev} ${ino} ${mode} ${size} ${mtimeMs} ${ctimeMs}`
-}
-
-/** Returns a predicate that computes `PackedGroup.isSettled` for files read after `nowAt`. */
-export function createSettledCheck(nowAt: number): (file: string | Buffer, info: Stats) => boolean {
-  const isReliableByDevice = new Map<number, boolean>()
-  return (file, info) => {
-    const { dev, ctimeMs } = info
-    // `statfs` follows links, and a dangling one says nothing about the disk.
-    if (!isReliableByDevice.has(dev) && !info.isSymbolicLink()) isReliableByDevice.set(dev, hasReliableStamps(file))
-    return isReliableByDevice.get(dev) === true && hasSettled(ctimeMs, nowAt)
-  }
-}
-
-/** Whether a file is so old at `nowAt` that a later change gives it a new timestamp. */
-export function hasSettled(ctimeMs: number, nowAt: number): boolean {
-  return ctimeMs < nowAt - SETTLE_MS
-}
-
-function hasReliableStamps(file: string | Buffer): boolean {
-  try {
-    return process.platform === 'linux' && RELIABLE_FS_TYPES.includes(statfsSync(file).type)
-  } catch {
-    return false
-  }
 }
 
 /**

@@ -10,14 +10,8 @@ import { crc32 } from 'node:zlib'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
-import {
-  type CachedArchive,
-  type Found,
-  type GroupFile,
-  type PackedGroup,
-  createSettledCheck,
-  stampOf
-} from './pack-cache.ts'
+import { type CachedArchive, type Found, type GroupFile, type PackedGroup, stampOf } from './pack-cache.ts'
+import { createSettledCheck } from '../tree/settled.ts'
 import { SecretSearch, type Secrets, secretsIn } from './secret-search.ts'
 import { compress, compressEntries, compressLongEntries, FRAME_START, WINDOW_BYTES } from './segments.ts'
 import { deletedFileMessage, isGone, type SelectedEntry, unreadableFileError } from './select.ts'

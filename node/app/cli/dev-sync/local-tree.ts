@@ -14,15 +14,11 @@ import { isGone, selectEntries, unreadableFileError } from '../../../files/archi
 import { ABSENT_VERSION, blocksOf, DIRECTORY_VERSION, lstatIfExists, versionOf } from './version.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { Repository } from '../../../files/archive/upload-root.ts'
+import { hasSettled } from '../../../files/tree/settled.ts'
 
 /** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
 const TEMP_FILE_PATTERN =
   /(^|\/)(\.[^/]*\.sw[a-px]|#[^/]*#|(\.#|\.~|\.goutputstream-|\.swarm-(dev|copy|partial)-)[^/]*|[^/]*(~|___jb_(tmp|old)___|\.kate-swp|\.crswap)|\.DS_Store|__pycache__)(\/|$)/
-/**
- * The coarsest timestamp resolution of any file system (FAT). Within it, a file can change again and keep its
- * timestamp.
- */
-const TIMESTAMP_RESOLUTION_MS = 2000
 /** A change to a larger file triggers a full scan, which checks the size limits. */
 const MAX_INCREMENTAL_BYTES = 16 << 20
 /**
@@ -184,7 +180,7 @@ export class LocalTree {
     // Programs can restore the mtime, but not the ctime.
     const stamp = [info.ino, info.mode, info.size, info.mtimeNs, info.ctimeNs].join()
     if (this.entries.get(path)?.stamp === stamp) return
-    const isSettled = Date.now() - Number(info.ctimeMs) > TIMESTAMP_RESOLUTION_MS
+    const isSettled = hasSettled(Number(info.ctimeMs), Date.now())
     const ownVersion = await versionOf(join(this.dir, path), info).catch((cause: unknown) => {
       throw unreadableFileError(this.dir, path, cause)
     })
