@@ -77,6 +77,9 @@ export function hazardsOf(job: Job, record: JobRecord | undefined): JobView['haz
   if (hasSucceeded && job.result?.sync?.savedBy) {
     const warning = 'rank 0 was lost, and with it the files that it saves. Swarm has saved only the final weights'
     hazards.push({ code: 'lost-rank-0', kind: 'missing', warning })
+  } else if (hasSucceeded && (job.result?.sync?.lost.length ?? 0) > 0) {
+    const warning = 'a provider was lost, and the training has skipped its share of the data'
+    hazards.push({ code: 'skipped-data', kind: 'missing', warning })
   }
   const { unshared } = record ?? {}
   // The advice on a failure explains a missing file itself.

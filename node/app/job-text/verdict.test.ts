@@ -14,6 +14,7 @@ import type { ApiClient } from '../http/client.ts'
 
 interface Finding {
   ends?: object
+  sync?: object
   record?: Partial<JobRecord>
   row?: { missing?: boolean; reason: string }
   upload?: object
@@ -32,6 +33,7 @@ const FINDINGS: Record<string, Finding> = {
   'a file beyond the size limit': { row: { reason: 'model.pt: too large' }, passes: ['acceptLoss'] },
   'a provider without a result': { row: { missing: true, reason: 'offline' }, passes: ['acceptLoss'] },
   'a failed upload': { upload: { url: 's3://lab/run', problem: 'denied' }, passes: [] },
+  'a skipped share of the data': { sync: { lost: ['ben'], savedBy: '' }, passes: ['acceptLoss'] },
   'repeated rows': { record: { appendedTo: ['rows'] }, passes: ['notStrict'] },
   'unshared files': { record: { unshared: { directories: ['out'] } }, passes: ['notStrict'] }
 }
@@ -75,12 +77,12 @@ const SUCCEEDS: Record<string, (view: JobView, result: JobResult) => boolean | P
   }
 }
 
-for (const [title, { ends = {}, row, upload, passes, ...finding }] of Object.entries(FINDINGS))
+for (const [title, { ends = {}, sync, row, upload, passes, ...finding }] of Object.entries(FINDINGS))
   test(`finding: ${title}`, async (t) => {
     const outcome = outcomeOf('succeeded', '', 'anna')
     for (const [setting, acceptance] of Object.entries(SETTINGS)) {
       const record = { ...finding.record, ...acceptance } as JobRecord
-      const hazards = hazardsOf({ ends, gangs: {}, outcome } as never, record)
+      const hazards = hazardsOf({ ends, gangs: {}, outcome, result: { sync } } as never, record)
       const view = { job: 'j-1', outcome, startedAt: 1, members: [], command: [], hazards } as unknown as JobView
       const providers = [{ name: 'anna', folder: '', missing: false, reason: '', ...row }]
       const result = withVerdict({ job: 'j-1', outcome, providers, upload, hazards } as JobResult, record)
