@@ -106,9 +106,14 @@ export const ONE = { needs: { ...needs, nodes: 1 }, only: 'mine' }
 export const viewOf = (pool: SwarmNode) => pool.provider.view().pool
 export const listenOf = (node: SwarmNode): string => withoutPeer(node.provider.view().settings.addrs[0] ?? '')
 
+const START_TIMEOUT_MS = 180_000
+
 /** A program that runs until the test ends it. */
 export function gate() {
   const started = Promise.withResolvers<void>()
+  // A job that never starts would hold up all files of the worker.
+  setTimeout(() => started.reject(new Error('the program has not started')), START_TIMEOUT_MS).unref()
+  started.promise.catch(() => {})
   const ended = Promise.withResolvers<number>()
   const program = async (): Promise<number> => {
     started.resolve()
