@@ -27,7 +27,8 @@ function runStep(file: string, ...args: string[]): FileResult {
 const selection = select(process.argv.slice(2), findTests(), 'gate')
 if (selection.list === true) console.log(listing(selection))
 else {
-  const otherResults = [runStep('scripts/setup/test-programs.sh')]
+  const isOnlyGate = selection.files.every((file) => partOf(file) === 'gate')
+  const otherResults = [runStep('scripts/setup/test-programs.sh', ...(isOnlyGate ? ['gate'] : []))]
   // The unit tests run next.
   if (selection.files.some((file) => partOf(file) === 'gate'))
     otherResults.push(runStep('scripts/check.ts', '--without-tests'))

@@ -1,4 +1,4 @@
-/** Selects the system tests to run after a change, before the whole first tier. */
+/** Selects the system and network tests to run after a change, before the whole first tier. */
 import { basename, dirname } from 'node:path'
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { importsOf, isTestFile, readSources, resolveImport, type Sources } from '../imports.ts'
@@ -96,7 +96,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
 }
 
 /**
- * The system tests among `files` that lie beside a changed path, import it, or name it, as the tests of the manual name
+ * The system and network tests among `files` that lie beside a changed path, import it, or name it, as the tests of the manual name
  * their pages. Most tests run Swarm as a subprocess, so their imports show little. A test of the first tier is therefore
  * also selected by its name: `volumes.system.test.ts` by a change in any directory `volumes`. One of the second tier is
  * selected by its subject.
@@ -114,9 +114,9 @@ export function coveringTests(changed: string[], files: string[], sources: Sourc
     importers.has(file) ||
     changed.some((path) => path.endsWith('.md') && sources.get(file)?.includes(`'${path}'`)) ||
     (tierOf(file) === 1
-      ? directoryNames.has(basename(file, '.system.test.ts'))
+      ? directoryNames.has(basename(file, `.${suiteOf(file)}.test.ts`))
       : subjectTests.some((path) => isWithin(file, path)))
-  return files.filter((file) => suiteOf(file) === 'system' && covers(file))
+  return files.filter((file) => ['system', 'network'].includes(suiteOf(file)) && covers(file))
 }
 
 /**

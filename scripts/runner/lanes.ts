@@ -21,7 +21,13 @@ export interface AvaRun {
 
 const CORES = availableParallelism()
 /** One more than there are cores: while a worker waits for a socket or a child process, another can use its core. */
-export const LANES_PER_QUEUE = CORES + 1
+const LANES_PER_QUEUE = CORES + 1
+
+/** The nodes of a network test run in real time. With too little of a core, their timeouts expire. */
+export function lanesPerQueue(suite: SuiteName): number {
+  return suite === 'network' ? CORES : LANES_PER_QUEUE
+}
+
 /** Memory per lane: enough for a testnet with Ray on several providers. */
 const LANE_BYTES = 4 * 2 ** 30
 /** Limits on the system test files in one worker, because a hung test blocks all later ones. */
@@ -57,8 +63,8 @@ export function planConcurrentRuns(suite: SuiteName, files: string[], root: stri
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
   return [
-    [...split(starting, LANES_PER_QUEUE), ...oneWorkerPerFile(alone)],
-    [...split(waiting, LANES_PER_QUEUE), ...split(calculating, CORES)]
+    [...split(starting, lanesPerQueue(suite)), ...oneWorkerPerFile(alone)],
+    [...split(waiting, lanesPerQueue(suite)), ...split(calculating, CORES)]
   ].map((groups) => groups.map((group) => ({ suite, files: group, flags: [] })))
 }
 

@@ -3,11 +3,13 @@ import { join } from 'node:path'
 import test from 'ava'
 import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
-import { DURATIONS } from './durations.ts'
-import { isQuick, partOf, PARTS } from './parts.ts'
+import { DURATIONS, secondsOf } from './durations.ts'
+import { GATE_NETWORKS, isQuick, partOf, PARTS } from './parts.ts'
 import { findTests, suiteOf } from './suite.ts'
 
 const files = findTests()
+/** In recorded seconds. Two slow cores need a third of the gate's 50 minutes for them. */
+const MAX_GATE_SECONDS = 1700
 
 test('every test file is in the gate or in a part', (t) => {
   t.deepEqual(
@@ -24,6 +26,22 @@ test('every listed path has tests, and is listed once', (t) => {
     paths.filter((path, at) => paths.indexOf(path) !== at || !files.some((file) => isWithin(file, path))),
     []
   )
+})
+
+test('a network test is in the gate only if it is listed, and every listed path has one', (t) => {
+  const networks = files.filter((file) => suiteOf(file) === 'network')
+  t.deepEqual(
+    GATE_NETWORKS.filter((path) => !networks.some((file) => isWithin(file, path))),
+    []
+  )
+  t.is(partOf('protocol/new.network.test.ts'), 'gate')
+  t.is(partOf('node/app/new.network.test.ts'), 'networks')
+})
+
+test('the system tests of the gate do not outgrow its time', (t) => {
+  const gate = files.filter((file) => suiteOf(file) === 'system' && partOf(file) === 'gate')
+  const seconds = gate.reduce((sum, file) => sum + secondsOf(file), 0)
+  t.true(seconds <= MAX_GATE_SECONDS, `they take ${seconds} s: move a file to a part`)
 })
 
 test('every system file has a recorded time', (t) => {

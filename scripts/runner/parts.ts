@@ -22,42 +22,55 @@ const QUICK: readonly string[] = [
   'scripts/docs/readme.network.test.ts'
 ]
 
-/** The gate also has all unit, Python and network tests. */
+/** The gate's system tests. Beside those of `npm test`, it has none that takes more than 40 recorded seconds. */
 const GATE: readonly string[] = [
   ...QUICK,
   // Lost or wrong results.
   ...systemFiles('testnet/differential', 'run', 'map'),
-  ...systemFiles('testnet/guarantees', 'snapshot', 'transfers'),
-  ...systemFiles('testnet/nemesis', 'restarts'),
-  ...local('churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
-  ...systemFiles('node/python/_swarm_shared', 'shared'),
+  ...local('churn'),
+  ...systemFiles('node/python/_swarm_shared', 'races'),
   ...systemFiles('node/app/cli', 'apply/in-place', 'backup/backup', 'job/again', 'job/apply', 'job/copy', 'run'),
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
   // Money.
-  ...systemFiles('testnet/guarantees', 'costs'),
-  ...systemFiles('node/app/cli', 'background', 'receipts', 'strangers'),
+  ...systemFiles('node/app/cli', 'background', 'receipts'),
   // Privacy, and the provider's machine.
   ...systemFiles('testnet/guarantees', 'consent'),
-  ...local('forget'),
-  ...systemFiles('node/app', 'cli/own-node/distrust', 'client/privacy'),
-  ...systemFiles('node/app/connection', 'roots-node', 'shell/offer'),
+  ...systemFiles('node/app', 'cli/own-node/distrust', 'client/privacy', 'connection/roots-node'),
   ...systemFiles('node/machine/privileged', 'arguments/host-paths', 'cgroup', 'levels/escapes'),
   'node/machine/privileged/monitor',
   'node/machine/privileged/sandbox',
   // Stable interfaces.
-  ...systemFiles('node/app/cli', 'commands', 'usage'),
-  ...systemFiles('node/app', 'client/parity', 'mcp/mcp'),
+  ...systemFiles('node/app', 'cli/usage', 'client/parity', 'mcp/mcp'),
   // Others that take seconds.
   ...systemFiles('node/app/cli', 'job/forward', 'own-node/drain', 'provider/pause', 'start/signals', 'tune/tune'),
   ...systemFiles('node/app', 'service/service', 'setup/setup', 'terminal/interrupt'),
   'node/files/blob',
-  'node/network',
-  'scripts/runner'
+  'node/network'
+]
+
+/** The gate's network tests: the protocol, results and backups, stored data, money, and who may get a job. */
+export const GATE_NETWORKS: readonly string[] = [
+  'protocol',
+  'node/files/blob',
+  'node/files/transfer',
+  'node/jobs/people',
+  'node/jobs/running',
+  'node/network/members',
+  ...[
+    'scripts/docs/readme',
+    'node/files/storage/saver/saving',
+    'node/files/storage/saver/saving-members',
+    'node/app/http/released-data/0.9.0',
+    'node/app/http/released-data/0.9.0-results',
+    'node/jobs/wallet/channels'
+  ].map((name) => `${name}.network.test.ts`)
 ]
 
 /** Files and directories of system tests. If several name a file, the longest path decides. */
 const FIRST_TIER = {
   gate: GATE,
+  /** The network tests that the gate lacks. */
+  networks: [],
   /** The command line, the dashboard, the manual and the simulator. */
   interfaces: [
     'node/app',
@@ -66,13 +79,14 @@ const FIRST_TIER = {
     'node/python',
     'node/deputies',
     'scripts/docs',
+    'scripts/runner',
     'testnet/cli',
     'testnet/experiment',
     'testnet/replay',
     'testnet/sim',
     'testnet/virtual',
     ...local('attach', 'dashboard', 'debug', 'dev', 'hold', 'machines', 'map', 'notebook', 'ports', 'uploads'),
-    ...local('users', 'volumes')
+    ...local('data-files', 'forget', 'job', 'leaving', 'storage', 'unshared', 'users', 'volumes')
   ],
   /** Promises for every workload, lost providers, payment and NAT. */
   guarantees: [
@@ -135,6 +149,7 @@ export const PART_NAMES = Object.keys(PARTS) as PartName[]
 
 /** Undefined if the file has to be added to `PARTS`. */
 export function partOf(file: string): PartName | undefined {
+  if (suiteOf(file) === 'network') return GATE_NETWORKS.some((path) => isWithin(file, path)) ? 'gate' : 'networks'
   if (suiteOf(file) !== 'system') return 'gate'
   const matches = PART_NAMES.flatMap((part) =>
     PARTS[part].filter((path) => isWithin(file, path)).map(({ length }) => ({ part, length }))

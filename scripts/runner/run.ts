@@ -1,7 +1,7 @@
 /** Runs test files suite by suite, and reports each file's result as soon as it is known. */
 import { ROOT } from '../root.ts'
 import { runAva } from './ava.ts'
-import { type AvaRun, laneCount, LANES_PER_QUEUE, planConcurrentRuns, SystemQueue } from './lanes.ts'
+import { type AvaRun, laneCount, lanesPerQueue, planConcurrentRuns, SystemQueue } from './lanes.ts'
 import { type SuiteName, suiteOf, SUITES } from './suite.ts'
 import type { FileResult } from './tally.ts'
 import { addTotals, closingLine } from './tap.ts'
@@ -43,7 +43,7 @@ async function runShared(suite: SuiteName, files: string[], { root, onResult }: 
   }
   const queues = planConcurrentRuns(suite, files, root)
   await Promise.all(
-    queues.flatMap((queue) => Array.from({ length: LANES_PER_QUEUE }, async () => await runLane(queue)))
+    queues.flatMap((queue) => Array.from({ length: lanesPerQueue(suite) }, async () => await runLane(queue)))
   )
   const ms = (performance.now() - startMs) / files.length
   const results = finished.map((result) => ({ ...result, ms }))

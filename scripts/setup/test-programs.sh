@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs the programs that tests need beyond `npm run setup`, if run as root on Debian. Elsewhere it prints the commands.
+# With the argument `gate`, it leaves out the large programs that only other parts run.
 # A test whose program is missing is skipped, and its title says so. The status is 1 if a Debian package is missing.
 set -uo pipefail
 cd "$(dirname "$(realpath "$0")")/../.."
@@ -97,6 +98,7 @@ for package in "${!PACKAGES[@]}"; do has "${PACKAGES[$package]}" || missing+=("$
 [ "${#missing[@]}" -eq 0 ] ||
   provide "${missing[*]}" "sudo apt-get install --no-install-recommends ${missing[*]}" install_packages "${missing[@]}"
 status=$?
+[ "${1-}" != gate ] || exit $status
 
 has "$cache/swarm-slurm" || provide Slurm testnet/clusters/slurm/unpack.sh unpack_slurm
 
