@@ -11,6 +11,7 @@ import os
 import stat
 import threading
 import time
+from collections.abc import Iterable
 from typing import NamedTuple, Protocol
 
 from _swarm_files.placeholders import is_placeholder
@@ -120,7 +121,7 @@ class Holder:
         """The size counts all writes that have returned, on any member."""
         info = self._regular_file(caller, path)
         if self.has_writers(info):
-            self._gather(caller, self._files[self.inodes.of(info)], with_pages=False)
+            self._gather(caller, [self._files[self.inodes.of(info)]], with_pages=False)
             info = self._regular_file(caller, path)
         pin = next(self._counter)
         self._add(_NOBODY, pin, os.open(path, os.O_PATH), os.O_PATH)
@@ -165,25 +166,26 @@ class Holder:
         opened_flags = flags & _PASSED_FLAGS & ~os.O_TRUNC
         file = self._add(caller, handle, os.open(self._place_of(caller, path, inode), opened_flags), flags)
         if file.cached:
-            self._gather(caller, file, with_pages=True)
+            self._gather(caller, [file], with_pages=True)
         if flags & os.O_TRUNC:
             os.truncate(_path_of(self._handle(caller, handle).descriptor), 0)
             self.mark_changed(file.inode)
         return self.versions.get(file.inode, 0)
 
-    def gather(self, caller: int, handle: int) -> int:
-        """Gets all that other members have written to the file, and returns the version of the content."""
-        file = self._handle(caller, handle).file
-        self._gather(caller, file, with_pages=True)
-        return self.versions.get(file.inode, 0)
+    def gather(self, caller: int, handles: list[int]) -> list[tuple[int, int]]:
+        """Gets all that other members have written to these files. Returns each open handle with its file's version."""
+        files = {handle: self._handles[caller, handle].file for handle in handles if (caller, handle) in self._handles}
+        self._gather(caller, files.values(), with_pages=True)
+        return [(handle, self.versions.get(file.inode, 0)) for handle, file in files.items()]
 
-    def _gather(self, caller: int, file: _File, with_pages: bool) -> None:
-        writers: dict[int, list[int]] = {}
-        for (member, handle), opened in file.handles.items():
-            if is_writer(opened.flags):
-                writers.setdefault(member, []).append(handle)
+    def _gather(self, caller: int, files: Iterable[_File], with_pages: bool) -> None:
+        writers: dict[tuple[_File, int], list[int]] = {}
+        for file in files:
+            for (member, handle), opened in file.handles.items():
+                if is_writer(opened.flags):
+                    writers.setdefault((file, member), []).append(handle)
         calls: list[tuple[Call[None], CachedPages | None, int]] = []
-        for member, handles in writers.items():
+        for (file, member), handles in writers.items():
             pages = file.cached.get(member) if with_pages else None
             fills = pages.fills if pages and pages.dropped_fills < pages.fills else 0
             if member == caller or (member == self._own and not fills):
@@ -268,7 +270,7 @@ class Holder:
         # This lock conflicts with none. By it, a backup tells a lock file from one that is not written yet.
         fcntl.flock(self._handle(caller, handle).descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
         if lock.kind != fcntl.F_UNLCK:
-            self._gather(caller, file, with_pages=True)
+            self._gather(caller, [file], with_pages=True)
         return self.versions.get(file.inode, 0)
 
     def _release_closed(self, locks: Locks, wanted: Lock) -> None:

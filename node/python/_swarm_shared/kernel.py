@@ -18,6 +18,8 @@ from .network import Call
 from .threads import serve, unlocked
 
 ROOT_NODE = 1
+# As the offset of `invalidate`.
+ONLY_ATTRIBUTES = -1
 MAX_WRITE_BYTES = 1 << 20
 _REQUEST, _REPLY = struct.Struct("IIQQ16x"), struct.Struct("IiQ")
 _ATTRIBUTES = struct.Struct("3Q3q10I")

@@ -16,8 +16,9 @@ from .attributes import Attributes
 from .directory import Directory
 from .events import report
 from .holder import Holder, Write, bypasses_cache, may_write_pages
-from .kernel import MAX_WRITE_BYTES, Kernel
+from .kernel import MAX_WRITE_BYTES, ONLY_ATTRIBUTES, Kernel
 from .locks import Lock
+from .mapped import PAGE_BYTES
 from .network import Call
 from .nodes import Node
 
@@ -29,7 +30,7 @@ _MAX_UNWRITTEN_BYTES = 8 << 20
 # An open that follows its lookup within this time need not ask again.
 _FRESH_S = 0.1
 # The kernel counts whole pages, so each piece of a large write but the last is a little smaller than its limit.
-_FULL_PIECE_BYTES = MAX_WRITE_BYTES * 15 // 16
+_FULL_PIECE_BYTES = MAX_WRITE_BYTES - 4 * PAGE_BYTES
 # An append has ended with a full piece if no other follows within this time.
 _NEXT_PIECE_S = 1
 
@@ -199,16 +200,20 @@ class OpenFiles:
         version = self._call_for_lock(file, Holder.lock, wanted, waits)
         if wanted.kind == fcntl.F_UNLCK:
             return
-        calls = {}
+        # By holder and handle.
+        others: dict[int, dict[int, OpenFile]] = {}
         for other in {each.node: each for each in self.by_number.values() if each.node is not file.node}.values():
             # It may be closed meanwhile.
             with contextlib.suppress(OSError):
                 holder, number = self._follow(other)
-                calls[other] = self._network.call(holder, Holder.gather, number)
+                others.setdefault(holder, {})[number] = other
+        calls = {holder: self._network.call(holder, Holder.gather, list(files)) for holder, files in others.items()}
         _renew_cache(file, version)
-        for other, call in calls.items():
+        for holder, call in calls.items():
+            # The files of a lost member fail when they are used.
             with contextlib.suppress(OSError):
-                _renew_cache(other, call.result())
+                for number, other_version in call.result():
+                    _renew_cache(others[holder][number], other_version)
 
     def _mappable(self) -> dict[Node, OpenFile]:
         return {file.node: file for file in self.by_number.values() if may_write_pages(file.flags)}
@@ -257,6 +262,8 @@ class OpenFiles:
 
 
 def _renew_cache(file: OpenFile, version: int) -> None:
-    if version != file.node.cached_version or version != file.node.attributes.version:
+    if version != file.node.cached_version:
         file.invalidate()
         file.node.cached_version, file.opened_version = version, None
+    elif version != file.node.attributes.version:
+        file.invalidate(ONLY_ATTRIBUTES)
