@@ -16,6 +16,7 @@ import { rankVariables } from '../lease/work/rank-variables.ts'
 import { ActivityReader } from '../machine/privileged/host/activity.ts'
 
 const PACKAGE = import.meta.dirname
+const STEP = 'import torch; [hook() for hook in torch.optim.optimizer.hooks]'
 const FILES = {
   'torch/__init__.py': 'import torch.distributed, torch.optim.optimizer',
   'torch/distributed/__init__.py': 'from .distributed_c10d import *',
@@ -26,17 +27,16 @@ def init_process_group(): group.WORLD = Group()
 def is_available(): return True
 def is_initialized(): return group.WORLD is not None`,
   'torch/optim/optimizer.py': 'hooks = []\nregister_optimizer_step_pre_hook = hooks.append',
-  'lightning/pytorch/trainer/trainer.py': '',
-  'accelerate/state.py': 'class PartialState: _shared_state = {}',
+  'lightning/trainer.py': `def fit(): ${STEP}`,
+  'accelerate/optimizer.py': `def step(): ${STEP}`,
   'mpi4py/MPI.py': '',
   'required.py': 'from mpi4py import MPI',
   'optional.py': 'try: from mpi4py import MPI\nexcept ImportError: pass',
   'site-packages/library.py': 'from mpi4py import MPI'
 }
 const JOIN = 'import torch; torch.distributed.init_process_group()'
-const STEP = 'import torch; [hook() for hook in torch.optim.optimizer.hooks]'
-const LIGHTNING = 'import lightning.pytorch.trainer.trainer'
-const ACCELERATE = 'from accelerate.state import PartialState'
+const LIGHTNING = 'from lightning.trainer import fit; fit()'
+const ACCELERATE = 'from accelerate.optimizer import step; step()'
 const TOTAL = { SWARM_NODE_GPUS: '4,2' }
 const MPI = { SWARM_MPI_HOSTS: '100.64.0.1,100.64.0.2' }
 const slurmStep = (nodes: string) => ({ SLURM_JOB_NUM_NODES: '2', SLURM_STEP_NUM_NODES: nodes })
@@ -114,14 +114,20 @@ for (const [what, program, member, exitCode, isSeparate] of [
 
 for (const [what, program, member, exitCode, advice] of [
   ['Lightning without a group stops', LIGHTNING, {}, 125, 'num_nodes'],
-  ['so does Accelerate', `${ACCELERATE}; PartialState._shared_state["a"] = 1`, {}, 125, 'torchrun'],
+  ['so does Accelerate', ACCELERATE, {}, 125, 'torchrun'],
   ['a job that is not strict is only warned', LIGHTNING, { features: [] as string[] }, 0, 'num_nodes'],
-  ['Accelerate that is only imported goes on', ACCELERATE, {}, 0, undefined],
-  ['so does Lightning with a group', `${LIGHTNING}; ${JOIN}`, { port: 20_050 }, 0, undefined],
+  [
+    'a program that only imports them goes on',
+    `import accelerate.optimizer, lightning.trainer; ${STEP}`,
+    {},
+    0,
+    undefined
+  ],
+  ['so does Lightning with a group', `${JOIN}; ${LIGHTNING}`, { port: 20_050 }, 0, undefined],
   ['so does independent Lightning', LIGHTNING, { env: { WORLD_SIZE: '1' } }, 0, undefined]
 ] as const)
   test(`separate models: ${what}`, async (t) => {
-    const { error, ...ended } = await run(t, `${program}; ${STEP}; ${STEP}`, member)
+    const { error, ...ended } = await run(t, program, member)
     t.like(ended, { exitCode })
     t.is(/^swarm: each provider trains a separate model.*`(num_nodes|torchrun)`/m.exec(error)?.[1], advice)
   })

@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 import os
 import sys
+import traceback
 import weakref
 from contextlib import closing, suppress
 from typing import Any
@@ -16,7 +17,7 @@ from _swarm_hooks.finder import stop
 from _swarm_ray import total
 
 _TIMEOUT_S = 30
-_LIGHTNING = ("lightning.pytorch.trainer.trainer", "pytorch_lightning.trainer.trainer")
+_LIGHTNING = {"lightning", "lightning_fabric", "pytorch_lightning"}
 
 # A program may have a local group before it meets the others, but not train with it. So the next step checks this event
 # and group. A strong reference would keep a destroyed group's port open.
@@ -97,11 +98,11 @@ def _check_step(*_: object) -> None:
 
 
 def _stop_separate_models() -> None:
-    """A program that uses no library for distributed training does its own share on purpose."""
-    state = getattr(sys.modules.get("accelerate.state"), "PartialState", None)
-    if any(name in sys.modules for name in _LIGHTNING):
+    """A program that takes its steps without a library for distributed training does its own share on purpose."""
+    packages = {frame.f_globals.get("__name__", "").partition(".")[0] for frame, _ in traceback.walk_stack(sys._getframe())}
+    if packages & _LIGHTNING:
         advice = "remove `num_nodes` from Lightning's `Trainer`"
-    elif getattr(state, "_shared_state", None) or "deepspeed" in sys.modules:
+    elif packages & {"accelerate", "deepspeed"}:
         advice = "start the program with `torchrun` instead of `python`"
     else:
         return
