@@ -16,9 +16,12 @@ const { executable, minor: pythonMinor, basePrefix } = await findPython()
 
 const SITE = `lib/python${pythonMinor}/site-packages`
 const SOURCES = [
+  '_swarm_files/__init__.py',
+  '_swarm_files/listing.py',
   '_swarm_hooks/__init__.py',
   '_swarm_hooks/finder.py',
   '_swarm_hooks/image/sitecustomize.py',
+  '_swarm_hooks/listings.py',
   '_swarm_hooks/program.py',
   '_swarm_site.py',
   '_swarm_startup/__init__.py',

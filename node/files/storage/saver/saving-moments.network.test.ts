@@ -197,16 +197,16 @@ print(one.saved["work/state.json"]["size"])`
 test('an empty file is not taken for open on NFS, which refuses every lease', async (t) => {
   const program = `
 import fcntl, struct
-from _swarm_saving import writers
+from _swarm_saving import closes, writers
 one = Member("one")
 one.write("done", "")
 marker = os.path.join(one.places["work"], "done")
-with open(marker, "w"): print(writers._refuses_lease(marker))
+with open(marker, "w"): print(writers.refuses_lease(marker))
 class Nfs:
     def statfs(self, _, result): return struct.pack_into("l", result, 0, 0x6969) or 0
 def refuse(*_): raise BlockingIOError
-writers._LIBC, fcntl.fcntl = Nfs(), refuse
-print(writers._refuses_lease(marker))`
+closes._LIBC, fcntl.fcntl = Nfs(), refuse
+print(writers.refuses_lease(marker))`
   t.deepEqual(await run(t, program), ['True', 'False'])
 })
 
