@@ -27,7 +27,7 @@ test('a listing groups the files by part', (t) => {
   const files = [
     'node/a.test.ts',
     'testnet/gpu/a.system.test.ts',
-    'testnet/local/job.system.test.ts',
+    'testnet/local/churn.system.test.ts',
     'a.system.test.ts'
   ]
   t.is(
