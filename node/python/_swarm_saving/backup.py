@@ -17,7 +17,7 @@ from _swarm_saving.index import FIRST_ADDED, Entry, MemberList, version_of
 from _swarm_saving.member import Member
 from _swarm_saving.merge import any_beside, inheritance
 from _swarm_saving.places import Folder, Mark, Places, Scan
-from _swarm_saving.restore import describe, remove, restore
+from _swarm_saving.restore import describe, remove, restore, restore_modes
 from _swarm_saving.snapshot import Snapshot
 from _swarm_saving.uploads import Uploads
 from swarm import storage
@@ -64,6 +64,7 @@ class Backup:
         folders = {path: Folder(*folder) for path, folder in inherited.folders.items() if places.is_here(path)}
         # The lead of a running attempt deletes objects as it goes.
         marks = restore(wanted, folders, places.place_of, may_lack=self._member.number >= FIRST_ADDED)
+        restore_modes({path: inherited.modes[path] for path in inherited.modes.keys() - marks.keys()}, places.place_of)
         here = {path: wanted[path] for path in marks}
         self.listed = self._inherited = inherited
         self.restored = places.scan()._replace(marks=marks)
@@ -146,6 +147,7 @@ class Backup:
         torn = dict.fromkeys(snapshot.unchecked - self.uploads.unchanged, True)
         left_out, folders = {**inherited.left_out, **torn}, scan.folders or {}
         listed = MemberList(member.is_lead, files, bool(member.peer), scan.deleted, replaced, left_out, folders={**folders})
+        listed.modes = scan.modes or {}
         self._needed |= listed.keys()
         # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.
         self._is_settled = True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import zlib
 from typing import Callable
@@ -33,7 +34,7 @@ class Checksums:
         # The snapshot reports a file that is gone or unreadable.
         with contextlib.suppress(OSError):
             with open(os.open(self._places.place_of(path), os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as file:
-                self._known[path] = size, crc_of(lambda count, at: os.pread(file.fileno(), count, at), start, size, crc)
+                self._known[path] = size, crc_of(functools.partial(os.pread, file.fileno()), start, size, crc)
 
     def confirm(self, path: str, read: Read, size: int) -> bool:
         """Whether these bytes are those that `extend` has read. If not, it begins anew."""

@@ -47,6 +47,8 @@ class MemberList:
     others: list[dict[str, Any]] = field(default_factory=list)
     # The time and mode of each directory, and whether it is empty.
     folders: dict[str, tuple[int, int, bool]] = field(default_factory=dict)
+    # Of the uploads that have only got another mode.
+    modes: dict[str, int] = field(default_factory=dict)
 
     def keys(self) -> set[str]:
         return {key for entry in self.files.values() for key, _, _ in parts_of(entry)} | {
@@ -73,6 +75,7 @@ def encode(listed: MemberList) -> bytes:
         "replaced": listed.replaced,
         "leftOut": listed.left_out,
         "folders": listed.folders,
+        "modes": listed.modes,
     }
     whole = {"format": FORMAT, "lead": listed.is_lead, "files": listed.files, **fields, "others": listed.others}
     return json.dumps(whole, separators=(",", ":")).encode()
@@ -87,10 +90,8 @@ def _read(key: str) -> MemberList:
         left_out[_NOTICE] = True
     if "format" not in found:
         return MemberList(found["lead"], files, left_out=left_out)
-    folders = found.get("folders", {})
-    return MemberList(
-        found["lead"], files, found["joint"], found["deleted"], found["replaced"], left_out, found["others"], folders
-    )
+    changes = found["deleted"], found["replaced"], left_out, found["others"]
+    return MemberList(found["lead"], files, found["joint"], *changes, found.get("folders", {}), found.get("modes", {}))
 
 
 def write(attempt: int, member: int, text: bytes) -> tuple[int, int]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 from _swarm_saving import index, separate
 from _swarm_saving.groups import group_of, is_log, may_be_checkpoint, without_numbers
 from _swarm_saving.index import FIRST_ADDED, Entry, Lists, MemberList, version_of
@@ -17,7 +19,7 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
     # The lead deletes the lists of earlier attempts before a later worker joins.
     if member.number >= FIRST_ADDED and (lead := index.read_leads_list(member.attempt)):
         earlier = {path: entry for path, entry in lead.files.items() if entry["by"][0] < member.attempt}
-        return MemberList(False, earlier, deleted=lead.deleted, left_out=lead.left_out, folders=lead.folders), 0
+        return dataclasses.replace(lead, is_lead=False, files=earlier, is_joint=False, replaced=[], others=[]), 0
     attempt, lists = index.read_lists(1, member.attempt - 1)
     versions = _versions(attempt, lists)
     foreign = _of_other_ranks(member, lists, versions) if member.is_per_node and member.number in lists else set()
@@ -34,7 +36,8 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
     deleted = sorted({path for each in lists.values() for path in each.deleted})
     # Of several members' times, the newest comes last.
     folders = dict(sorted(item for each in lists.values() for item in each.folders.items() if item[0] not in foreign))
-    return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out, folders=folders), len(lists)
+    modes = {path: mode for each in lists.values() for path, mode in each.modes.items()}
+    return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out, folders=folders, modes=modes), len(lists)
 
 
 def any_beside(path: str) -> str:

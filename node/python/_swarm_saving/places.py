@@ -41,19 +41,16 @@ class Scan(NamedTuple):
     marks: dict[str, Mark]
     # The uploads that are gone. A directory stands for everything in it.
     deleted: list[str]
-    # The parents of those files, and the directories that were made or have another mode.
+    # The parents of those files, and the empty directories that were made.
     folders: dict[str, Folder] | None = None
     # For each name of a file with several, the first of them.
     twins: dict[str, str] | None = None
+    # Of the uploaded files and directories that have only got another mode.
+    modes: dict[str, int] | None = None
 
     @property
     def empty_folders(self) -> set[str]:
         return {path for path, folder in (self.folders or {}).items() if folder.is_empty}
-
-    @property
-    def folder_states(self) -> dict[str, Folder]:
-        """Without the times, which also change with files that are not saved."""
-        return {path: folder._replace(mtime_ns=0) for path, folder in (self.folders or {}).items()}
 
 
 class Places:
@@ -118,12 +115,18 @@ class Places:
         deleted = changes.deleted(self._work, self._sent, is_complete=True) if os.path.isdir(self._sent) else []
         skipped: dict[str, os.stat_result] = {}
         written = dict(self._written(skipped))
-        # An upload that has only got another mode or a second name is saved too.
-        written.update({path: info for path, info in skipped.items() if stat.S_ISREG(info.st_mode)})
+        twins = _twins({**skipped, **written})
+        # An upload that has only got another name is saved too, so that both names return as one file.
+        written.update({path: skipped[path] for path in twins.keys() & skipped.keys()})
         self._watch(written)
         marks = {path: mark_of(info, self.closes.of(info)) for path, info in written.items()}
-        made = [path for path, info in skipped.items() if stat.S_ISDIR(info.st_mode)]
-        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, made), _twins(written))
+        modes = {path: stat.S_IMODE(info.st_mode) for path, info in skipped.items() if self._is_upload(path, info)}
+        return Scan(marks, list(map(self._in_work, deleted)), self._folders(marks, list(skipped)), twins, modes or None)
+
+    def _is_upload(self, path: str, info: os.stat_result) -> bool:
+        area, _, name = path.partition("/")
+        sent = os.path.join(self._sent, self._subdir if area == "work" else "", name)
+        return area in ("work", "repository") and not stat.S_ISLNK(info.st_mode) and os.path.lexists(sent)
 
     def _watch(self, written: dict[str, os.stat_result]) -> None:
         for path, info in {parent_of(path): (path, info) for path, info in written.items()}.values():
@@ -134,7 +137,7 @@ class Places:
     def _folders(self, marks: dict[str, Mark], made: list[str]) -> dict[str, Folder]:
         empty = {path for path in made if _is_empty(self.place_of(path))}
         folders: dict[str, Folder] = {}
-        for path in ({*made} | folders_above({*made, *marks})) - self._areas.keys():
+        for path in (empty | folders_above({*empty, *marks})) - self._areas.keys():
             with contextlib.suppress(OSError):
                 info = os.lstat(self.place_of(path))
                 folders[path] = Folder(info.st_mtime_ns, stat.S_IMODE(info.st_mode) & ~stat.S_ISVTX, path in empty)

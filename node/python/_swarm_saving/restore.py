@@ -58,6 +58,15 @@ def restore(
     return {path: mark_of(os.lstat(place_of(path))) for path in placed_files}
 
 
+def restore_modes(modes: dict[str, int], place_of: Callable[[str], str]) -> None:
+    """Parents come last, since they may close the way."""
+    for path in sorted(modes, reverse=True):
+        # Another member may have deleted it.
+        with contextlib.suppress(OSError):
+            if not os.path.islink(place_of(path)):
+                os.chmod(place_of(path), modes[path])
+
+
 def _clear_way(files: dict[str, Entry], empty: list[str], place_of: Callable[[str], str]) -> None:
     """Removes the uploads that the program has replaced with something of another type."""
     folders = {path for path in {*empty, *folders_above({*empty, *files})} if "/" in path}

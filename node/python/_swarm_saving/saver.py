@@ -191,6 +191,7 @@ class Saver:
     ) -> Capture | None:
         """Returns None if no member has anything new."""
         phase, saved = self.moments.phase, self._saved
+        self._places.closes.begin_backup()
         scan = self._scan()
         scanned_at = time.monotonic()
         changed = {path: mark for path, mark in scan.marks.items() if saved.marks.get(path) != mark}
@@ -211,9 +212,7 @@ class Saver:
         has_changes = any(are_logs_due or not is_log(path) for path in changed) or (are_logs_due and bool(self._mapped))
         has_changes |= self.moments.has_finished_files()
         has_deletions = scan.deleted != saved.deleted or not saved.marks.keys() <= scan.marks.keys()
-        has_other_folders = scan.empty_folders != saved.empty_folders or (
-            are_logs_due and scan.folder_states != saved.folder_states
-        )
+        has_other_folders = scan.empty_folders != saved.empty_folders or (are_logs_due and scan.modes != saved.modes)
         own = {
             **self.moments.report(saved, changed),
             "number": self._member.number,
@@ -245,7 +244,7 @@ class Saver:
             again.marks.update(growing.grown(again.marks))
             # It does not matter how an unfinished file goes on.
             is_same = {path: mark for path, mark in again.marks.items() if path not in verdict.left_out} == marks
-            is_same &= again.folder_states == scan.folder_states
+            is_same &= again.empty_folders == scan.empty_folders and again.modes == scan.modes
             if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
                 return Capture(scan, verdict, "")
         return Capture(scan, verdict, _CHANGING)

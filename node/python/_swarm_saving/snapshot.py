@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import functools
 import math
 import os
 import resource
@@ -93,7 +94,7 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
         is_appended = writer.flags & os.O_APPEND
         if size > SMALL_BYTES and (pieces := pieces_of(descriptor, size)) != [(0, size)]:
             self.pieces[path] = pieces
-        elif writer.only_grows or path in self._checksums:
+        elif writer.only_grows or (self._failures[path] < 2 and (writer.flags & os.O_WRONLY or path in self._checksums)):
             self._checksums.extend(path, size)
         if self._failures[path] > 1 or (writer.is_mapped and self.data_bytes(path) <= _MAX_MAPPED_BYTES):
             self._copy(path, deadline)
@@ -141,17 +142,23 @@ class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
     def _check(self, path: str, descriptor: int) -> None:
         mark, now, place, closes = self.marks[path], os.fstat(descriptor), self._places.place_of(path), self._places.closes
         if now.st_size > mark.size and path not in self.pieces:
-            # The first growth of a file that was closed in the moment only starts its checksum.
-            is_followed = path in self._checksums
-            if self._checksums.confirm(path, lambda count, at: os.pread(descriptor, count, at), mark.size):
+            if path not in self._checksums and path not in self._writers:
+                self._follow_grown()
+                raise Changed(path)
+            read = functools.partial(os.pread, descriptor)
+            if path in self._checksums and self._checksums.confirm(path, read, mark.size):
                 return
-            self._failures[path] += is_followed
-            raise Changed(path)
         may_be_mapped = closes.is_needed(place, now) and path not in self._writers and refuses_lease(place)
         closes.update()
         if may_be_mapped or (now.st_size, now.st_mtime_ns, closes.of(now)) != (mark.size, mark.mtime_ns, mark.closes):
             self._failures[path] += 1
             raise Changed(path)
+
+    def _follow_grown(self) -> None:
+        """A program may close its files between two appends. The next moment knows of all that have grown by now."""
+        for path, now in self._places.marks_of(self.marks.keys() - self._offsets.keys()).items():
+            if now.size > self.marks[path].size:
+                self._checksums.extend(path, now.size)
 
     def _open(self, path: str) -> int:
         try:

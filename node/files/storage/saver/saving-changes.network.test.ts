@@ -27,17 +27,17 @@ print(text.count("x") - text.count("row"), "row" in text)`
     t.deepEqual(await run(t, program, 1e9), ['0 True'])
   })
 
-test('a large file that only grows is saved while it does, without a copy', async (t) => {
+test('large files that only grow are saved while they do, without a copy', async (t) => {
   const program = `
 from _swarm_saving.snapshot import Snapshot
 Snapshot._copy = None
 one = Member("one")
-one.write("rows", "." * (17 << 20))
+for name in "abcd": one.write(name, "." * (17 << 20))
 put = storage.put
-storage.put = lambda *args: (one.open("rows", "a", "row").close(), put(*args))
-one.rest()
+storage.put = lambda *args: ([one.open(name, "a", "row").close() for name in "abcd"], put(*args))
+one.rest(); one.rest()
 print(*one.names())`
-  t.deepEqual(await run(t, program, 1e9), ['work/rows'])
+  t.deepEqual(await run(t, program, 1e9), ['work/a work/b work/c work/d'])
 })
 
 const onLinux = process.platform === 'linux' ? test : test.skip
@@ -90,6 +90,7 @@ for change in "chmod 400 work/in/0", "chmod 700 work/shard", "mkdir -p home/done
     one.wait()
     two = member("two", 2)
     modes = [os.stat(f"{two.root}/work/{path}").st_mode & 0o77 for path in ("in/0", "shard")]
-    print(*[mode == 0 for mode in modes], os.path.isdir(f"{two.root}/home/done/0"))`
-  t.deepEqual(await run(t, program), ['True False False', 'True True False', 'True True True'])
+    print(*[mode == 0 for mode in modes], os.path.isdir(f"{two.root}/home/done/0"))
+print(len(one.saved))`
+  t.deepEqual(await run(t, program), ['True False False', 'True True False', 'True True True', '0'])
 })

@@ -191,7 +191,7 @@ one.after(1)
 print(one.obstacle)
 one.rest()
 print(one.saved["work/state.json"]["size"])`
-  t.deepEqual(await run(t, program), ['they keep changing', '13'])
+  t.deepEqual(await run(t, program), ['state.json changes before it can be copied', '13'])
 })
 
 test('an empty file is not taken for open on NFS, which refuses every lease', async (t) => {
