@@ -36,7 +36,12 @@ export interface Adoption {
 /** Call it before `setOwnerAndMode`. Only Linux has the programs, and what a file system refuses is left out. */
 export async function copyExtendedAttributes(adoptions: readonly Adoption[]): Promise<void> {
   if (process.platform !== 'linux') return
-  for (let at = 0; at < adoptions.length; at += MAX_PAIRS) await copyThroughLinks(adoptions.slice(at, at + MAX_PAIRS))
+  let next = 0
+  const copyBatches = async (): Promise<void> => {
+    while (next < adoptions.length) await copyThroughLinks(adoptions.slice(next, (next += MAX_PAIRS)))
+  }
+  // One makes its links while the other's programs run.
+  await Promise.all([copyBatches(), copyBatches()])
 }
 
 async function copyThroughLinks(adoptions: readonly Adoption[]): Promise<void> {
@@ -62,17 +67,16 @@ async function copyThroughLinks(adoptions: readonly Adoption[]): Promise<void> {
 /** Returns false if this user may not give the entry that owner or group. */
 export function setOwnerAndMode({ path, from, mode, owner }: Adoption): boolean {
   const old = statOf(from) ?? owner
-  const isOwned = (): boolean => {
-    const info = statOf(path)
-    return old === undefined || (info?.uid === old.uid && info.gid === old.gid)
-  }
+  let isOwned = true
   try {
     // Even with the same owner, this drops file capabilities, as a write does.
     fs.lchownSync(nativePath(path), old?.uid ?? -1, old?.gid ?? -1)
   } catch {
     // The group alone may be one of hers.
     ifSupported(() => fs.lchownSync(nativePath(path), -1, old?.gid ?? -1))
+    const info = statOf(path)
+    isOwned = old === undefined || (info?.uid === old.uid && info.gid === old.gid)
   }
   ifSupported(() => fs.chmodSync(nativePath(path), mode))
-  return isOwned()
+  return isOwned
 }
