@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import enum
 import errno
 import fcntl
 import functools
@@ -11,13 +10,11 @@ import os
 import stat
 import threading
 import time
-from collections.abc import Iterable
-from typing import NamedTuple, Protocol
 
 from _swarm_files.placeholders import is_placeholder
 
-from .appends import Appends
 from .attributes import Attributes, attributes_of, set_attributes
+from .held_file import Handle, HeldFile, Opener, Write, bypasses_cache, gather_writes, is_writer, may_write_pages
 from .inodes import Inodes
 from .locks import Lock, Locks
 from .mapped import CachedPages
@@ -34,60 +31,13 @@ _NOBODY = 0
 _LOCK_WAIT_S = 0.25
 
 
-class Write(enum.IntEnum):
-    PLAIN = 0
-    # Pages of a mapped file.
-    MAPPED = 1
-    APPEND = 2
-    # The next piece of the same append may follow.
-    CONTINUED_APPEND = 3
-
-
-class Opener(Protocol):
-    """What a holder asks of a member that has one of its files open. `OpenFiles` answers."""
-
-    def write_back(self, caller: int, handles: list[int], with_pages: bool) -> None: ...
-
-    def is_open(self, caller: int, handle: int) -> bool: ...
-
-
-def is_writer(flags: int) -> bool:
-    return flags & os.O_ACCMODE != os.O_RDONLY
-
-
-def bypasses_cache(flags: int) -> bool:
-    """The page cache would split an append, and would hold a new file twice. Such handles are hardly ever mapped."""
-    return is_writer(flags) and bool(flags & os.O_APPEND or (flags & os.O_WRONLY and flags & os.O_TRUNC))
-
-
-def may_write_pages(flags: int) -> bool:
-    return flags & os.O_ACCMODE == os.O_RDWR and not bypasses_cache(flags)
-
-
-class _File:
-    """A file that is open."""
-
-    def __init__(self, inode: int) -> None:
-        self.inode = inode
-        self.handles: dict[tuple[int, int], _Handle] = {}
-        self.locks = Locks()
-        self.appends = Appends()
-        self.cached: dict[int, CachedPages] = {}
-
-
-class _Handle(NamedTuple):
-    file: _File
-    descriptor: int
-    flags: int
-
-
 class Holder:
     """Callers number their handles. They name a file that is not open by its path and its inode."""
 
     def __init__(self, network: Network, roots: Roots) -> None:
         self._network, self._own, self._roots = network, network.own, roots
-        self._files: dict[int, _File] = {}
-        self._handles: dict[tuple[int, int], _Handle] = {}
+        self._files: dict[int, HeldFile] = {}
+        self._handles: dict[tuple[int, int], Handle] = {}
         self.inodes = Inodes()
         # By inode, for the files that only this member has.
         self.versions: dict[int, int] = {}
@@ -121,7 +71,7 @@ class Holder:
         """The size counts all writes that have returned, on any member."""
         info = self._regular_file(caller, path)
         if self.has_writers(info):
-            self._gather(caller, [self._files[self.inodes.of(info)]], with_pages=False)
+            gather_writes(self._network, caller, [self._files[self.inodes.of(info)]], with_pages=False)
             info = self._regular_file(caller, path)
         pin = next(self._counter)
         self._add(_NOBODY, pin, os.open(path, os.O_PATH), os.O_PATH)
@@ -166,7 +116,7 @@ class Holder:
         opened_flags = flags & _PASSED_FLAGS & ~os.O_TRUNC
         file = self._add(caller, handle, os.open(self._place_of(caller, path, inode), opened_flags), flags)
         if file.cached:
-            self._gather(caller, [file], with_pages=True)
+            gather_writes(self._network, caller, [file], with_pages=True)
         if flags & os.O_TRUNC:
             os.truncate(_path_of(self._handle(caller, handle).descriptor), 0)
             self.mark_changed(file.inode)
@@ -175,28 +125,8 @@ class Holder:
     def gather(self, caller: int, handles: list[int]) -> list[tuple[int, int]]:
         """Gets all that other members have written to these files. Returns each open handle with its file's version."""
         files = {handle: self._handles[caller, handle].file for handle in handles if (caller, handle) in self._handles}
-        self._gather(caller, files.values(), with_pages=True)
+        gather_writes(self._network, caller, files.values(), with_pages=True)
         return [(handle, self.versions.get(file.inode, 0)) for handle, file in files.items()]
-
-    def _gather(self, caller: int, files: Iterable[_File], with_pages: bool) -> None:
-        writers: dict[tuple[_File, int], list[int]] = {}
-        for file in files:
-            for (member, handle), opened in file.handles.items():
-                if is_writer(opened.flags):
-                    writers.setdefault((file, member), []).append(handle)
-        calls: list[tuple[Call[None], CachedPages | None, int]] = []
-        for (file, member), handles in writers.items():
-            pages = file.cached.get(member) if with_pages else None
-            fills = pages.fills if pages and pages.dropped_fills < pages.fills else 0
-            if member == caller or (member == self._own and not fills):
-                file.appends.wait(member)
-            else:
-                calls.append((self._network.call(member, Opener.write_back, handles, bool(fills)), pages, fills))
-        for call, pages, fills in calls:
-            # A member that is lost has nothing to add.
-            call.wait()
-            if pages:
-                pages.dropped_fills = max(pages.dropped_fills, fills)
 
     def _await_appends(self, caller: int, inode: int) -> None:
         if inode in self._files:
@@ -270,7 +200,7 @@ class Holder:
         # This lock conflicts with none. By it, a backup tells a lock file from one that is not written yet.
         fcntl.flock(self._handle(caller, handle).descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
         if lock.kind != fcntl.F_UNLCK:
-            self._gather(caller, [file], with_pages=True)
+            gather_writes(self._network, caller, [file], with_pages=True)
         return self.versions.get(file.inode, 0)
 
     def _release_closed(self, locks: Locks, wanted: Lock) -> None:
@@ -306,20 +236,20 @@ class Holder:
         """Whether another member has begun to write a file of all members, which this one has open."""
         return is_placeholder(os.fstat(self._handle(self._own, handle).descriptor))
 
-    def _add(self, caller: int, handle: int, descriptor: int, flags: int) -> _File:
+    def _add(self, caller: int, handle: int, descriptor: int, flags: int) -> HeldFile:
         inode = self.inodes.of(os.fstat(descriptor))
-        file = self._files.get(inode) or self._files.setdefault(inode, _File(inode))
-        self._handles[caller, handle] = file.handles[caller, handle] = _Handle(file, descriptor, flags)
+        file = self._files.get(inode) or self._files.setdefault(inode, HeldFile(inode))
+        self._handles[caller, handle] = file.handles[caller, handle] = Handle(file, descriptor, flags)
         if may_write_pages(flags):
             file.cached.setdefault(caller, CachedPages())
         return file
 
-    def _handle(self, caller: int, handle: int) -> _Handle:
+    def _handle(self, caller: int, handle: int) -> Handle:
         if (caller, handle) not in self._handles:
             raise failure(errno.ESTALE)
         return self._handles[caller, handle]
 
-    def _lockable(self, caller: int, handle: int) -> _File:
+    def _lockable(self, caller: int, handle: int) -> HeldFile:
         file, descriptor, _ = self._handle(caller, handle)
         _with_content(os.fstat(descriptor))
         return file

@@ -15,7 +15,8 @@ import struct
 import time
 
 from .directory import Directory
-from .holder import Holder, Write, bypasses_cache, sync
+from .held_file import Write, bypasses_cache
+from .holder import Holder, sync
 from .kernel import ROOT_NODE, Kernel, encode_listing
 from .locks import Lock
 from .network import failure

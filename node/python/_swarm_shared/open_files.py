@@ -15,7 +15,8 @@ from typing import Any, Callable, Concatenate, ParamSpec, TypeVar
 from .attributes import Attributes
 from .directory import Directory
 from .events import report
-from .holder import Holder, Write, bypasses_cache, may_write_pages
+from .held_file import Write, bypasses_cache, may_write_pages
+from .holder import Holder
 from .kernel import MAX_WRITE_BYTES, ONLY_ATTRIBUTES, Kernel
 from .locks import Lock
 from .mapped import PAGE_BYTES

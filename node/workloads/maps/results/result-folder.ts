@@ -56,7 +56,10 @@ export function backupPrefixOf(folder: string): string {
  * @param steps a pipeline's steps, each of which has a subdirectory
  */
 export function resultPaths(folder: string, steps?: ReadonlyArray<{ name: string }>): string[] {
-  const names = [...(steps?.map(({ name }) => name) ?? ALL_RESULTS), ...globSync('earlier-{+([0-9]),of-*}', { cwd: folder })]
+  const names = [
+    ...(steps?.map(({ name }) => name) ?? ALL_RESULTS),
+    ...globSync('earlier-{+([0-9]),of-*}', { cwd: folder })
+  ]
   return [folder, ...names.map((name) => join(folder, name))]
 }
 
