@@ -61,6 +61,18 @@ found = changed("work", "sent", "no layer")
   t.deepEqual(run(t, script), FOUND)
 })
 
+test('two names of a new file are found as one file, also if only one is in a new folder', (t) => {
+  // The links in `work` and in `layer` stand for the two devices of an overlay.
+  const script = `
+shutil.copytree("sent", "work", symlinks=True)
+for top in "work", "layer": write(f"{top}/runs/1.csv"); os.link(f"{top}/runs/1.csv", f"{top}/latest.csv")
+os.path.ismount = lambda path: path == "layer"
+found = dict(changed("work", "sent", "layer"))
+found = [(f"{len(found)} names of {len({info.st_ino for info in found.values()})} file", None)]
+`
+  t.deepEqual(run(t, script), ['2 names of 1 file'])
+})
+
 test('in the layer of an overlay, files that were only opened for writing are not taken for changed ones', (t) => {
   const script = `
 shutil.copytree("sent", "work", symlinks=True); os.mkdir("layer"); os.chdir("layer")

@@ -61,6 +61,9 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                 continue
             try:
                 info = entry.stat(follow_symlinks=False)
+                if is_mounted and in_layer and info.st_nlink > 1 and stat.S_ISREG(info.st_mode):
+                    # Another name may be found through the overlay, which is another device.
+                    info = os.lstat(os.path.join(work, path))
                 is_foreign = is_placeholder(info) or prepared.is_unchanged(os.path.join(work, path), info)
                 if is_foreign and not stat.S_ISDIR(info.st_mode):
                     continue
