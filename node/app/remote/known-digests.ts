@@ -5,7 +5,7 @@ import { dirname } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { stampOf } from '../../files/archive/pack-cache.ts'
-import { createSettledCheck } from '../../files/tree/settled.ts'
+import { createSettledCheck } from '../../files/settled.ts'
 
 export class KnownDigests {
   readonly #file: string

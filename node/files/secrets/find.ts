@@ -5,7 +5,7 @@ import { pacer } from '../../core/disk/file-calls.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { bytesOf } from '../archive/byte-names.ts'
 import { stampOf } from '../archive/pack-cache.ts'
-import { createSettledCheck } from '../tree/settled.ts'
+import { createSettledCheck } from '../settled.ts'
 import { type Finding, SecretSearch, type Secrets } from '../archive/secret-search.ts'
 import { filesAt, skipUnreachable } from '../data/disk-files.ts'
 

@@ -14,7 +14,7 @@ import { isGone, selectEntries, unreadableFileError } from '../../../files/archi
 import { ABSENT_VERSION, blocksOf, DIRECTORY_VERSION, lstatIfExists, versionOf } from './version.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { Repository } from '../../../files/archive/upload-root.ts'
-import { hasSettled } from '../../../files/tree/settled.ts'
+import { hasSettled } from '../../../files/settled.ts'
 
 /** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
 const TEMP_FILE_PATTERN =
