@@ -86,6 +86,8 @@ export function plainSink(write: Sink['write'], colors = picocolors.createColors
 /** The exit code after a broken pipe: 128 + SIGPIPE, by shell convention. */
 const CLOSED_PIPE_EXIT_CODE = 141
 
+let outlivesStdout = false
+
 /**
  * Exits quietly on a broken pipe, as in `swarm providers | head`. With `isDaemon`, all write errors are ignored: a node
  * must survive a closed pipe, a closed terminal and a full log disk.
@@ -95,13 +97,19 @@ export function exitOnClosedPipe(isDaemon: boolean): void {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (isDaemon) return
       if (error.code !== 'EPIPE') throw error
-      process.exit(CLOSED_PIPE_EXIT_CODE)
+      const exit = (): void => {
+        if (stream !== process.stdout || !outlivesStdout) process.exit(CLOSED_PIPE_EXIT_CODE)
+      }
+      // If Ctrl+C has ended the reader, this process may get to its own signal only in the event loop's next turn.
+      if (process.listenerCount('SIGINT') > 0) setImmediate(() => setImmediate(exit))
+      else exit()
     })
   }
 }
 
 /** Ctrl+C also ends the `tee` behind a pipe, while the command still has a question to ask. */
 export function outliveClosedStdout(): void {
+  outlivesStdout = true
   process.stdout.removeAllListeners('error').on('error', () => {})
 }
 
