@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { forEachConcurrently } from '../../core/concurrently.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { ifSupported } from '../data/set-tree.ts'
 import { nativePath, statOf } from './disk.ts'
@@ -36,12 +37,9 @@ export interface Adoption {
 /** Call it before `setOwnerAndMode`. Only Linux has the programs, and what a file system refuses is left out. */
 export async function copyExtendedAttributes(adoptions: readonly Adoption[]): Promise<void> {
   if (process.platform !== 'linux') return
-  let next = 0
-  const copyBatches = async (): Promise<void> => {
-    while (next < adoptions.length) await copyThroughLinks(adoptions.slice(next, (next += MAX_PAIRS)))
-  }
+  const batches = Map.groupBy(adoptions, (_, at) => Math.floor(at / MAX_PAIRS)).values()
   // One makes its links while the other's programs run.
-  await Promise.all([copyBatches(), copyBatches()])
+  await forEachConcurrently(batches, 2, copyThroughLinks)
 }
 
 async function copyThroughLinks(adoptions: readonly Adoption[]): Promise<void> {
